@@ -5,7 +5,7 @@ DELIMITER $$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.fail(IN error_text TEXT)
     CONTAINS SQL
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for the other procedures: raises an error'
 BEGIN
 -- only: mysql pxc
@@ -23,7 +23,7 @@ END$$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.report_abort()
     CONTAINS SQL
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for the other procedures: raises error 1213'
 BEGIN
     SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT =
@@ -34,7 +34,7 @@ END$$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.count_tries(OUT tries INT)
     CONTAINS SQL
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for after_conflict: 1 inside the caller''s transaction'
 BEGIN
 -- only: mariadb
@@ -52,7 +52,7 @@ END$$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.catch_up()
     READS SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'waits until this node has applied what the cluster has committed'
 BEGIN
 -- only: mariadb

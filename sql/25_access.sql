@@ -65,7 +65,7 @@ END$$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.after_conflict(INOUT tries INT)
     CONTAINS SQL
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for the other procedures: pauses, or fails after the last try'
 BEGIN
     SET tries = tries - 1;
@@ -74,6 +74,7 @@ BEGIN
             'galera_lease: a conflict with another write has rolled back the transaction: try again';
     END IF;
     DO SLEEP(RAND() / 20);
+    CALL galera_lease.require_access(NULL, FALSE); -- the conflict may have been with a load
 END$$
 
 DELIMITER ;

@@ -11,7 +11,7 @@ DELIMITER $$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.preload()
     CONTAINS SQL
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for the other procedures, before they lock a row'
 BEGIN
 -- only: mariadb
@@ -32,7 +32,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.touch_guard(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for a transaction that has changed the table epoch'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
@@ -50,7 +50,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.move_epoch(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for the other procedures: raises the epoch whose work may commit'
 BEGIN
     DECLARE old_epoch, epochs BIGINT UNSIGNED;
@@ -81,7 +81,7 @@ PROCEDURE galera_lease.obey_bars(
         IN member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED,
         IN hands_over BOOLEAN, IN syncs BOOLEAN)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for change_lease'
 BEGIN
     DECLARE takes, is_stopped, is_reviving, needs_sync BOOLEAN;
@@ -129,7 +129,7 @@ PROCEDURE galera_lease.change_lease(
         IN pulse_ms INT UNSIGNED, IN hold_ms INT UNSIGNED, IN hold_text TEXT, IN syncs BOOLEAN,
         OUT matches BOOLEAN)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for write_lease and selftest_triggers'
 BEGIN
     DECLARE epochs INT;
@@ -178,7 +178,7 @@ PROCEDURE galera_lease.add_scratch_lease(
         IN scratch VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for a rehearsal of write_lease'
 BEGIN
     DECLARE parts INT;
@@ -225,6 +225,7 @@ BEGIN
         DEFAULT IF(lease_key = '~', new_target, lease_key);
     DECLARE is_too_old BOOLEAN DEFAULT FALSE;
 
+    CALL galera_lease.require_access(real_key, TRUE);
     -- R31. A row without an incarnation comes from a dump: see raise_epoch.
     IF new_epoch > old_epoch THEN
         SELECT COUNT(*) INTO is_too_old FROM galera_lease.member WHERE lease = real_key AND name = member_key
@@ -264,7 +265,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.add_lease(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_ttl_ms INT UNSIGNED)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for galera-lease init'
 BEGIN
     DECLARE lease_epoch, last_epoch BIGINT UNSIGNED;
@@ -296,7 +297,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.raise_epoch(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for galera-lease init, after a restore'
 BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;

@@ -288,6 +288,7 @@ BEGIN
     DECLARE deleted INT DEFAULT 0;
     DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
+    CALL galera_lease.require_access(lease_key, TRUE);
     WHILE deleted < 10 DO
         SELECT id INTO request_id FROM galera_lease.request WHERE lease = lease_key
             AND asked_at < cutoff AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 1;
@@ -304,6 +305,7 @@ PROCEDURE galera_lease.prune_history(
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: deletes some old requests and events'
 BEGIN
+    CALL galera_lease.require_access(lease_key, TRUE);
     CALL galera_lease.prune_requests(lease_key, days);
     DELETE FROM galera_lease.event WHERE lease = lease_key AND at < UTC_TIMESTAMP(3) - INTERVAL days DAY
         AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100;
@@ -340,7 +342,8 @@ BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
     CALL galera_lease.require_access(lease_key, TRUE);
-    -- A CHECK keeps a sidecar that does not know the mark from taking a lease that pulses have extended.
+    -- A CHECK keeps a sidecar that does not know the mark from taking a lease that pulses have extended
+    -- (R15.9). SELECT INTO, because a subquery would wait for the row lock of the hanging renewal.
     SELECT COUNT(*) INTO ours FROM galera_lease.lease
         WHERE name = lease_key AND mark <=> COALESCE(own_nonce, mark) AND @@GLOBAL.check_constraint_checks;
     IF ours THEN

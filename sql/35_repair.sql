@@ -9,7 +9,7 @@ DELIMITER $$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.repair_version(IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for release_stopped'
 BEGIN
     DECLARE new_epoch BIGINT UNSIGNED;
@@ -47,6 +47,7 @@ BEGIN
     DECLARE matches, is_held BOOLEAN;
     DECLARE bad_columns TEXT;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.preload();
     CALL galera_lease.count_tries(tries);
     SET own_transaction = tries > 1;

@@ -10,7 +10,7 @@ PROCEDURE galera_lease.write_request(
         IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT,
         IN origin_name TEXT, IN drill BIGINT UNSIGNED)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'checks and writes a request; for the other procedures'
 BEGIN
     DECLARE outcome_text TEXT;
@@ -132,7 +132,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.ask(
         IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'writes a request of an operator; for the other procedures'
 BEGIN
     CALL galera_lease.write_request(action_name, lease_name, to_member, seconds, reason, 'operator', 0);
@@ -145,6 +145,7 @@ PROCEDURE galera_lease.failback(IN lease_name TEXT, IN to_member TEXT)
     SQL SECURITY DEFINER
     COMMENT 'a switchover that a preferred member asks for'
 BEGIN
+    CALL galera_lease.require_access(lease_name, TRUE);
     CALL galera_lease.write_request('switchover', lease_name, to_member, NULL,
         CONCAT('failback: ', to_member, ' is preferred'), 'failback', 0);
 END$$
@@ -155,6 +156,7 @@ PROCEDURE galera_lease.drill_switchover(IN lease_name TEXT, IN to_member TEXT, I
     SQL SECURITY DEFINER
     COMMENT 'a switchover that galera-lease drill asks for'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.write_request('switchover', lease_name, to_member, NULL, 'drill', 'drill', drill);
 END$$
 
@@ -165,6 +167,7 @@ PROCEDURE galera_lease.drill_force_stop(IN lease_name TEXT, IN on_member TEXT, I
     SQL SECURITY DEFINER
     COMMENT 'a restart by the fence that galera-lease drill asks for'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.write_request('restart', lease_name, on_member, NULL, 'forced stop', 'drill', drill);
 END$$
 
@@ -176,6 +179,7 @@ PROCEDURE galera_lease.drill_record_fence(
     SQL SECURITY DEFINER
     COMMENT 'for galera-lease drill: these hooks have passed a forced stop; 0: it has failed'
 BEGIN
+    CALL galera_lease.require_access(lease_key, FALSE);
     UPDATE galera_lease.member_detail SET proven_fence = hooks
         WHERE lease = lease_key AND member = member_key;
     SELECT 1 AS recorded;
@@ -194,6 +198,7 @@ PROCEDURE galera_lease.drill_progress(
 BEGIN
     DECLARE answered, unclaimed, lease_epoch BIGINT UNSIGNED;
 
+    CALL galera_lease.require_access(lease_key, FALSE);
     SELECT MAX(epoch) INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
     SELECT MIN(IF(outcome <> '', id, NULL)), MAX(IF(outcome = '' AND claimed_by = '', id, NULL))
         INTO answered, unclaimed
@@ -238,6 +243,7 @@ PROCEDURE galera_lease.step_down(IN lease_name TEXT, IN reason TEXT)
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to stop its controller and give the lease away'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('step_down', lease_name, NULL, NULL, reason);
 END$$
 
@@ -247,6 +253,7 @@ PROCEDURE galera_lease.switchover(IN lease_name TEXT, IN to_member TEXT, IN reas
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to hand the lease to the member named'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('switchover', lease_name, to_member, NULL, reason);
 END$$
 
@@ -256,6 +263,7 @@ PROCEDURE galera_lease.restart(IN lease_name TEXT, IN reason TEXT)
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to stop its controller and start it again'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('restart', lease_name, NULL, NULL, reason);
 END$$
 
@@ -265,6 +273,7 @@ PROCEDURE galera_lease.hold(IN lease_name TEXT, IN seconds TEXT, IN reason TEXT)
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to lengthen its lease for maintenance'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('hold', lease_name, NULL, seconds, reason);
 END$$
 
@@ -274,6 +283,7 @@ PROCEDURE galera_lease.unhold(IN lease_name TEXT)
     SQL SECURITY DEFINER
     COMMENT 'asks the leader to end a hold before its time'
 BEGIN
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('unhold', lease_name, NULL, NULL, NULL);
 END$$
 
@@ -289,6 +299,8 @@ BEGIN
     DECLARE tries INT;
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.ask('ack', lease_name, NULL, NULL, reason);
     -- Needs no sidecar: alarms are rows.
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
@@ -322,7 +334,7 @@ END$$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.refuse_in_stall(IN lease_name TEXT)
     READS SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'fails while writes are stalled; for forget_member'
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT lease_name;
@@ -361,6 +373,7 @@ BEGIN
     DECLARE tries INT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     SET lease_key = LEFT(COALESCE(lease_name, ''), 63);
     CALL galera_lease.refuse_in_stall(lease_key);
     CALL galera_lease.catch_up();
@@ -402,6 +415,7 @@ BEGIN
         END IF;
     END WHILE;
     IF error_text IS NULL THEN
+        CALL galera_lease.require_access(lease_name, FALSE); -- a load may have begun meanwhile
         -- This also works in a caller's transaction, where the reads above see one snapshot.
         CALL galera_lease.count_tries(tries);
         SET own_transaction = tries > 1;

@@ -1,8 +1,9 @@
 -- galera-lease, schema version 1: views for operators. All times are UTC.
 -- Every view in this schema must leave the user's dumps whole, and work in every session (R29):
 -- - It calls no stored function. A backup account may not execute one, and a dump may lack it.
--- - It reads only tables and INVOKER views. A server that loads a dump may not know our definer yet. An
---   INVOKER view is internal: below a DEFINER view, it runs with the privileges of that definer.
+-- - It is INVOKER, so a server that does not know our owner can dump it. Readers have SELECT on the database.
+-- - "or DEFINER" marks a documented view. It is made DEFINER while an account or a role has a grant on that
+--   view alone, which is then enough to read it (embed.py). No other view may read such a view.
 -- - A text column that consists only of literals gets a CONVERT. Otherwise its collation conflicts with that
 --   of a literal from another session (error 1267).
 -- - It groups by an expression, never by a column. MariaDB plans such a subquery again for each join, and can
@@ -136,7 +137,7 @@ FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) 
 WHERE p.pulsing
     OR IF(p.newest_ms > p.silence_ms / 2, (SELECT write_sets FROM galera_lease.node_backlog) > 0, FALSE);
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.write_stalls AS
 SELECT lease, age_s, leader, comment FROM galera_lease.stalled_leases;
 
@@ -168,7 +169,7 @@ JOIN (SELECT name, state, holder, epoch,
 LEFT JOIN galera_lease.stalled_leases w ON w.lease = m.lease;
 
 -- A digest with '~' leaves out synced paths, so it is compared only with another such digest.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.controllers AS
 SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version,
        s.address AS address, s.port AS port, s.epoch AS epoch,
@@ -210,7 +211,7 @@ ORDER BY s.lease, s.name;
 
 -- One row for each lease that has been without a working controller for longer than its promised time. The
 -- same rules as sidecar/report/rules_leader.c. h is the last holder, and f the member of the newest start.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.outages AS
 SELECT o.lease AS lease, CONVERT(o.kind USING utf8mb4) AS kind,
        CAST(CASE o.kind WHEN 'idle' THEN o.unrenewed_ms WHEN 'start' THEN GREATEST(o.start_ms, o.unrenewed_ms)
@@ -250,7 +251,7 @@ FROM (SELECT a.*,
 WHERE o.kind IS NOT NULL
 ORDER BY o.lease;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.leader AS
 SELECT l.name AS lease, IF(l.state = 'free', NULL, l.holder) AS leader, l.state AS state, l.epoch AS epoch,
        m.address AS address, m.port AS port, l.acquired_at AS since, l.renewed_at AS renewed_at,
@@ -269,7 +270,7 @@ SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS
        outcome, finished_at, login
 FROM galera_lease.request;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.requests AS
 SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, who, why AS reason,
        CONVERT(CASE WHEN outcome LIKE 'done%' THEN 'done'
@@ -282,7 +283,7 @@ FROM galera_lease.decoded_requests
 ORDER BY id;
 
 -- Events and requests, in order of time. LEFT gives an empty text the collation of a column.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.history AS
 SELECT at, lease, epoch, member, IF(alarm, CONCAT('ALARM: ', what), what) AS what, reason,
        LEFT(reason, 0) AS who, COALESCE(number, 0) AS number, login, request_origin
@@ -299,14 +300,14 @@ FROM galera_lease.decoded_requests WHERE finished_at IS NOT NULL
 ORDER BY at, number;
 
 -- Alarms stay open until CALL alarm_ack(lease, reason).
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.alarms AS
 SELECT at, lease, epoch, member, what, reason
 FROM galera_lease.event WHERE alarm = 1 AND acked_at IS NULL ORDER BY at;
 
 -- Each lease whose row needs a repair (35_repair.sql), and the columns at fault. The epoch table counts as
 -- "epoch".
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.damaged_leases AS
 SELECT f.lease AS lease, f.epoch AS epoch, CONVERT(f.bad_columns USING utf8mb4) AS bad_columns
 FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
@@ -325,8 +326,8 @@ FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
       FROM galera_lease.lease l) f
 WHERE f.bad_columns <> '';
 
--- The lease row as the sidecar reads it, so that it needs no privilege on the epoch table.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+-- The lease row as the sidecar reads it.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.lease_and_epoch AS
 SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms, l.state, l.target, l.hold_until,
        l.hold_reason, l.created_at, l.acquired_at, l.renewed_at,

@@ -8,7 +8,7 @@ DELIMITER $$
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.check_bar(IN caller TEXT, IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
     READS SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for stop, start, retire and revive'
 BEGIN
     DECLARE leases INT UNSIGNED;
@@ -36,7 +36,7 @@ PROCEDURE galera_lease.record_bar(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN happened TEXT, IN member_name TEXT,
         IN detail TEXT)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'writes the history; for stop, start, retire and revive'
 BEGIN
     DECLARE lease_epoch BIGINT UNSIGNED;
@@ -61,6 +61,7 @@ BEGIN
     DECLARE tries INT;
     DECLARE unasked_epoch BIGINT UNSIGNED;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.check_bar('stop', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
     CALL galera_lease.count_tries(tries);
@@ -96,7 +97,7 @@ PROCEDURE galera_lease.end_stop(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN own_hold BIGINT UNSIGNED,
         OUT has_changed BOOLEAN)
     MODIFIES SQL DATA
-    SQL SECURITY DEFINER
+    SQL SECURITY INVOKER
     COMMENT 'for start and start_with_hold'
 BEGIN
     DECLARE tries INT;
@@ -134,6 +135,7 @@ BEGIN
     DECLARE has_changed BOOLEAN;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
     CALL galera_lease.end_stop(lease_name, 0, has_changed);
     SELECT has_changed AS `changed`;
@@ -151,6 +153,7 @@ BEGIN
     DECLARE has_changed BOOLEAN;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.check_bar('start_with_hold', lease_name, NULL, NULL);
     SET lease_key = lease_name;
     SELECT CASE
@@ -176,6 +179,7 @@ BEGIN
     DECLARE has_changed BOOLEAN;
     DECLARE tries INT;
 
+    CALL galera_lease.require_access(lease_name, TRUE);
     CALL galera_lease.check_bar('retire', lease_name, COALESCE(member_name, ''), NULL);
     SET lease_key = lease_name, member_key = member_name;
     CALL galera_lease.count_tries(tries);
@@ -212,6 +216,7 @@ BEGIN
     DECLARE has_changed, is_retired BOOLEAN;
     DECLARE tries INT;
 
+    CALL galera_lease.require_access(lease_name, TRUE);
     CALL galera_lease.check_bar('revive', lease_name, member_name, NULL);
     SET lease_key = lease_name, member_key = member_name;
     CALL galera_lease.count_tries(tries);
@@ -249,7 +254,7 @@ END$$
 
 DELIMITER ;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.stops AS
 SELECT name AS lease, IF(state = 'free', NULL, holder) AS leader, stopped_at, stopped_by, stop_reason,
        retired_at, retired_by

@@ -33,6 +33,7 @@ BEGIN
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
+    CALL galera_lease.require_access(lease_key, TRUE);
     IF LENGTH(new_chunks) > 262144 OR @@foreign_key_checks = 0 THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
             'galera_lease.files_write: at most 256 KB at a time, and only with foreign_key_checks';
@@ -131,6 +132,7 @@ BEGIN
     DECLARE members INT;
     DECLARE removed_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
 
+    CALL galera_lease.require_access(lease_key, TRUE);
     -- A member that was removed leaves its row behind.
     removed: LOOP
         SELECT MIN(member) INTO removed_key FROM galera_lease.file_member WHERE lease = lease_key
@@ -162,6 +164,7 @@ PROCEDURE galera_lease.files_record_start(
 BEGIN
     DECLARE heads INT;
 
+    CALL galera_lease.require_access(lease_key, TRUE);
     SELECT COUNT(*) INTO heads FROM galera_lease.file_head WHERE lease = lease_key;
     IF heads > 0 THEN
         INSERT INTO galera_lease.file_start (lease, epoch, snapshot, previous_epoch, previous_snapshot)
@@ -182,6 +185,7 @@ PROCEDURE galera_lease.files_ask_restore(
     SQL SECURITY DEFINER
     COMMENT 'for galera-lease files restore'
 BEGIN
+    CALL galera_lease.require_access(lease_key, TRUE);
     SET @galera_lease_written = NULL;
     UPDATE galera_lease.file_head SET restore = sealed_request, token = (@galera_lease_written := new_token)
         WHERE lease = lease_key AND token = old_token;
@@ -204,6 +208,7 @@ BEGIN
     DECLARE has_changed BOOLEAN;
     DECLARE tries INT;
 
+    CALL galera_lease.require_access(lease_name, FALSE);
     CALL galera_lease.check_bar('files_off', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
     CALL galera_lease.count_tries(tries);
@@ -227,7 +232,7 @@ DELIMITER ;
 -- loss_s and limit_percent repeat the rules of sidecar/report/sync_cost.c.
 --   bytes_per_day: in the first day it is projected from the time so far, but from at least a minute
 --   rate_percent:  100 is a whole burst at once, or 128 KB/s for a long time.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.files AS
 SELECT l.name AS lease, CONVERT(IF(l.sync = 2, 'off', 'on') USING utf8mb4) AS sync,
        h.snapshot, h.owner, s.stored_at,
@@ -257,7 +262,7 @@ LEFT JOIN (
 WHERE l.sync <> 0
 ORDER BY l.name;
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.file_snapshots AS
 SELECT s.lease, s.number AS snapshot, s.epoch, s.member, s.stored_at, s.files, s.bytes, s.torn,
        s.number = h.snapshot AS head, s.number = h.proven AS proven, s.number <=> g.snapshot AS started

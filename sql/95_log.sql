@@ -8,10 +8,13 @@ DELIMITER $$
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.log_less(IN changed_columns_only BOOLEAN)
-    NO SQL
+    READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: what this connection writes is logged without the texts of its statements'
 BEGIN
+    DECLARE CONTINUE HANDLER FOR 1644 BEGIN END; -- a session that begins during a load may last for months
+
+    CALL galera_lease.require_access(NULL, TRUE);
     SET SESSION binlog_annotate_row_events = OFF;
     IF changed_columns_only THEN
         SET SESSION binlog_row_image = 'MINIMAL';

@@ -35,6 +35,7 @@ PERMANENT = (
     "PROCEDURE show_binary_log",
     "FUNCTION count_replication_filters",
 )
+EITHER_SECURITY = "INVOKER /* or DEFINER */"
 SIGNATURE = re.compile(r"^(?:PROCEDURE|FUNCTION) galera_lease\..*?SQL SECURITY", re.M | re.S)
 BARE_TEXT_TYPE = re.compile(r"\b([A-Z]*TEXT\b|[A-Z]*CHAR\(\d+\))(?!\s+CHARACTER SET)")
 NOT_A_COLUMN = re.compile(r"(PRIMARY|UNIQUE|FOREIGN|KEY|INDEX|CONSTRAINT|CHECK)\b")
@@ -87,6 +88,21 @@ def add_index_if_missing(alter: str, index: str) -> list[str]:
     ]
 
 
+def choose_security(view: str, name: str) -> list[str]:
+    """A grant on one view is enough to read it only if that view is DEFINER (R29.2)."""
+    head, _, rest = view.replace("\\", "\\\\").replace("'", "''").partition(EITHER_SECURITY)
+    granted = " OR\n    ".join(
+        f"EXISTS (SELECT 1 FROM information_schema.{kind}_privileges\n"
+        f"        WHERE table_schema = 'galera_lease' AND table_name = '{name}')"
+        for kind in ("table", "column")
+    )
+    return [
+        f"SET @galera_lease_ddl = CONCAT('{head}', IF(\n    {granted}, 'DEFINER', 'INVOKER'), '{rest}')",
+        "PREPARE galera_lease_ddl FROM @galera_lease_ddl",
+        "EXECUTE galera_lease_ddl",
+    ]
+
+
 def table_of(alter: str) -> str:
     return alter.partition("galera_lease.")[2].split()[0]
 
@@ -94,6 +110,8 @@ def table_of(alter: str) -> str:
 def steps(part: Part, server: str) -> list[str]:
     """The statements that create or replace the part. MySQL can replace only a view in one step."""
     kind, _, name = part.name.partition(" ")
+    if EITHER_SECURITY in part.sql:
+        return choose_security(part.sql, name)
     if server != "mariadb" and kind == "INDEX":
         return add_index_if_missing(part.sql, name)
     if server != "mariadb" and kind in ("PROCEDURE", "FUNCTION"):
@@ -104,8 +122,11 @@ def steps(part: Part, server: str) -> list[str]:
 def script(text: str, server: str) -> str:
     """The file for a command-line client, which cannot look at what exists."""
     text = select(text, server)
-    for part in list(map(classify, split(text))) if server != "mariadb" else ():
-        new = ("$$\n" if part.kind == "CODE" else ";\n").join(steps(part, server))
+    for part in list(map(classify, split(text))):
+        if steps(part, server) == [part.sql]:
+            continue
+        is_routine = part.name.startswith(("PROCEDURE", "FUNCTION"))
+        new = ("$$\n" if is_routine else ";\n").join(steps(part, server))
         if part.name in PERMANENT:
             new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)
         before, after = re.split("\n+".join(map(re.escape, part.sql.splitlines())), text, maxsplit=1)

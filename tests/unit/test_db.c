@@ -20,6 +20,7 @@
 #include "database/link/endpoint.h"
 #include "database/link/session.h"
 #include "database/sql/offer.h"
+#include "database/sql/previous.h"
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
 #include "database/sql/table.h"
@@ -291,7 +292,7 @@ static void test_members_and_requests_are_checked_and_sanitised(void **state)
 static void test_abandon_names_each_unfinished_request(void **state)
 {
     static const uint64_t ids[] = {3, 18446744073709551615u};
-    char sql[1024], small[100];
+    char sql[1024], small[64];
 
     (void)state;
     assert_true(statement_read_requests(sql, sizeof sql, "cmon", "", 16) > 0);
@@ -300,9 +301,9 @@ static void test_abandon_names_each_unfinished_request(void **state)
     assert_non_null(strstr(sql, " AND claimed_by = 'n1' AND outcome = '' "));
     assert_int_equal(statement_read_requests(sql, sizeof sql, "cmon", "n'1", 16), -EINVAL);
     assert_true(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 2, "n1", "it's over") > 0);
-    assert_string_equal(sql, "UPDATE galera_lease.request SET outcome = 'it\\'s over', "
-                             "finished_at = UTC_TIMESTAMP(3) WHERE id IN (3, 18446744073709551615) "
-                             "AND lease = 'cmon' AND claimed_by = 'n1' AND outcome = ''");
+    assert_string_equal(
+        sql,
+        "CALL galera_lease.abandon_requests('cmon', '3,18446744073709551615', 'n1', 'it\\'s over'); COMMIT");
     assert_int_equal(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 0, "n1", "none"), -EINVAL);
     assert_int_equal(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 2, "", "nobody's"), -EINVAL);
     assert_int_equal(statement_abandon_requests(small, sizeof small, "cmon", ids, 2, "n1", "it's over"),
@@ -381,20 +382,16 @@ static void test_write_statement_needs_valid_next_version(void **state)
     wanted.version.counter = 11;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) >
                 0);
-    assert_string_equal(
-        sql, "UPDATE galera_lease.lease SET epoch = 5, counter = 11, nonce = "
-             "x'ab000000000000000000000000000000', holder = 'n1', ttl_ms = 20000, state = 'held', target = "
-             "'', renewed_at = UTC_TIMESTAMP(3), hold_until = NULL, hold_reason = '' WHERE name = 'cmon' AND "
-             "epoch = 5 AND counter = 10 AND nonce = x'ab000000000000000000000000000000'");
+    assert_string_equal(sql,
+                        "CALL galera_lease.renew_lease('cmon', 5, 10, x'ab000000000000000000000000000000', "
+                        "'n1', 20000, 'held', '', NULL, 0, 0, NULL, FALSE, NULL); COMMIT");
     wanted.hold_ms = 600000;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted,
                                       "me: it's due", 0) > 0);
-    assert_non_null(
-        strstr(sql, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL 600000000 MICROSECOND, hold_reason = 'me: "
-                    "it\\'s due' WHERE"));
+    assert_non_null(strstr(sql, ", 600000, 'me: it\\'s due', "));
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) >
                 0);
-    assert_null(strstr(sql, "hold_reason"));
+    assert_non_null(strstr(sql, ", 600000, NULL, "));
     wanted.hold_ms = 0;
     assert_int_equal(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
                                            STATEMENT_CALL),
@@ -423,15 +420,54 @@ static void test_write_statement_needs_valid_next_version(void **state)
 
 static void test_receipts_are_pruned_only_in_the_previous_schema(void **state)
 {
-    char sql[1024];
+    char sql[1024], old[1024];
 
     (void)state;
-    for (enum server server = 0; server < SERVER_KINDS; server++)
-        for (enum schema_age age = 0; age <= SCHEMA_AGE_TRIGGERS; age++) {
-            assert_true(statement_prune_events(sql, sizeof sql, server, age, "cmon", 30) > 0);
-            assert_int_equal(strstr(sql, "prune_receipts") != NULL,
-                             server == SERVER_MARIADB && age == SCHEMA_AGE_PREVIOUS);
-        }
+    assert_true(statement_prune_events(sql, sizeof sql, "cmon", 30) > 0);
+    assert_null(strstr(sql, "prune_receipts"));
+    assert_true(previous_statement(old, sizeof old, SERVER_MARIADB, sql) > 0);
+    assert_non_null(strstr(old, "prune_receipts"));
+    assert_int_equal(previous_statement(old, sizeof old, SERVER_MYSQL, sql), 0);
+}
+
+static void test_text_stays_text_on_the_previous_schema(void **state)
+{
+    char sql[1024], old[1024], small[32];
+
+    (void)state;
+    assert_true(statement_finish_request(sql, sizeof sql, "cmon", 7, "n1", "a', [$1]) \\; COMMIT") > 0);
+    assert_true(previous_statement(old, sizeof old, SERVER_MARIADB, sql) > 0);
+    assert_string_equal(
+        old, "UPDATE galera_lease.request SET outcome = 'a\\', [$1]) \\\\; COMMIT', "
+             "finished_at = UTC_TIMESTAMP(3) WHERE id = 7 AND lease = 'cmon' AND claimed_by = 'n1'");
+    assert_int_equal(previous_statement(small, sizeof small, SERVER_MARIADB, sql), -E2BIG);
+    assert_int_equal(previous_statement(old, sizeof old, SERVER_MARIADB,
+                                        "CALL galera_lease.stop('a', 'CALL galera_lease.pulse(1, 2)')"),
+                     0);
+    assert_int_equal(previous_statement(old, sizeof old, SERVER_MARIADB, "CALL galera_lease.pulse('a')"),
+                     -EINVAL);
+}
+
+/* The previous schema may lack the column of the offer, and an account the privilege for the mark. */
+static void test_old_renewal_names_only_the_columns_that_it_needs(void **state)
+{
+    const struct lease_version ours = {.epoch = 5, .counter = 10, .nonce = {{1}}};
+    struct lease_row wanted = {.version = ours, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "n1"};
+    char sql[1024], old[1024];
+
+    (void)state;
+    wanted.version.counter++;
+    for (int marked = 0; marked <= 1; marked++) {
+        wanted.marked = marked;
+        wanted.offer.ttl_ms = marked ? 3000 : 0;
+        assert_true(
+            statement_write_lease(sql, sizeof sql, "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) > 0);
+        assert_true(previous_statement(old, sizeof old, SERVER_MARIADB, sql) > 0);
+        assert_int_equal(strstr(old, ", quick_offer = '") != NULL, marked);
+        assert_int_equal(strstr(old, ", mark = ") != NULL, marked);
+        assert_non_null(strstr(old, " WHERE name = 'cmon' AND epoch = 5 AND counter = 10 AND nonce = x'01"));
+        assert_null(strpbrk(old, "[]$"));
+    }
 }
 
 static void test_offer_is_read_whole_or_not_at_all(void **state)
@@ -623,6 +659,8 @@ int main(void)
         cmocka_unit_test(test_next_statement_follows_only_a_certain_answer),
         cmocka_unit_test(test_write_statement_needs_valid_next_version),
         cmocka_unit_test(test_receipts_are_pruned_only_in_the_previous_schema),
+        cmocka_unit_test(test_text_stays_text_on_the_previous_schema),
+        cmocka_unit_test(test_old_renewal_names_only_the_columns_that_it_needs),
         cmocka_unit_test(test_offer_is_read_whole_or_not_at_all),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),

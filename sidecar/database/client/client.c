@@ -271,8 +271,6 @@ static void op_report_submit_failure(struct client *client)
 static void record_facts(struct client *client, enum client_connection_role role,
                          const struct worker_result *result)
 {
-    if (result->connected)
-        client->server = result->facts.server;
     if (result->connected && result->facts.schema_age != SCHEMA_AGE_UNKNOWN && role == CLIENT_BACKGROUND)
         client->schema_age = result->facts.schema_age;
     if (result->facts.selftest_read_ns <= client->selftest_read_ns)

@@ -114,8 +114,7 @@ int client_send_event(struct client *client, const struct statement_event *event
 int client_prune_events(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_prune_events(sql, sizeof(sql), client->server, client->schema_age, client->config.lease,
-                                   days);
+    int r = statement_prune_events(sql, sizeof(sql), client->config.lease, days);
     return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
 }
 

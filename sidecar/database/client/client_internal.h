@@ -38,7 +38,6 @@ struct client {
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
     struct rehearsal rehearsal;
-    enum server server;         /* the kind of server that answered last */
     enum schema_age schema_age; /* as the background connection has last read it */
     bool lacks_selftest;        /* `galera-lease selftest` must pass on this cluster, and has not (R21) */
     uint64_t selftest_read_ns;

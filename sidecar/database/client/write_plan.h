@@ -3,17 +3,16 @@
  * Chooses the statement for one write of the lease (R31). The next statement is sent only if the answer
  * proves that the last one has changed nothing:
  *
- *   a claim ────► UPDATE of no row ─────── allowed ───► CALL write_lease
- *   a renewal ──► UPDATE, unless blocked ── no match ──► CALL write_lease ── no such procedure ──► UPDATE
- *   a release ──► UPDATE
+ *   a claim ────► renew_lease of no row ─────── allowed ───► write_lease
+ *   a renewal ──► renew_lease, unless blocked ── no match ──► write_lease ── is missing ──► renew_lease
+ *   a release ──► renew_lease
  *
  * A lease is blocked if stopped_at or reviving is set in its row (R16).
  *
- * A claim begins with an UPDATE of no row (WRITE_STEP_PROBE), which tests that the account could renew. The
- * procedure works even without the UPDATE privilege, or when the quota of updates is used up. So without that
- * test, a member could start a controller whose lease it cannot renew.
+ * A claim begins with a renewal of no row (WRITE_STEP_PROBE). Without that test, a member could start a
+ * controller whose lease it cannot renew.
  *
- * A renewal needs no procedure, so a leader outlasts the loss of write_lease, when no other member can claim.
+ * A renewal does not need write_lease, so a leader outlasts its loss, when no other member can claim.
  *
  * Pure. Thread: any.
  */

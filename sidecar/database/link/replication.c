@@ -5,16 +5,13 @@
 #include <strings.h>
 
 #include "database/link/pxc.h"
+#include "database/link/send.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
 #define GTID_SQL "SELECT WSREP_LAST_WRITTEN_GTID()"
 
-#define PROOF_SQL                                                                                            \
-    REPLICATION_PROOF_SQL(                                                                                   \
-        "INSERT %sINTO galera_lease.event (lease, epoch, member, what, at) VALUES ('', 0, "                  \
-        "'', 'proof', UTC_TIMESTAMP(3))",                                                                    \
-        "DELETE %sFROM galera_lease.event WHERE id = LAST_INSERT_ID()", "%s")
+#define PROOF_SQL REPLICATION_PROOF_SQL("CALL galera_lease.write_nothing()", "%s")
 
 #define OPTIONS_SQL                                                                                          \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
@@ -88,15 +85,16 @@ bool replication_proof_passed(const struct table *answer)
 static bool run_proof(struct link *link, struct worker_result *result)
 {
     struct options options;
-    const char *tag = link->config->tag;
-    char sql[sizeof PROOF_SQL + 4 * sizeof link->config->tag];
+    char sql[sizeof PROOF_SQL + sizeof link->config->tag];
 
-    snprintf(sql, sizeof sql, "%s" PROOF_SQL, tag, tag, tag, tag);
+    snprintf(sql, sizeof sql, PROOF_SQL, link->config->tag);
     for (unsigned tries = 0; tries < REPLICATION_PROOF_TRIES; tries++) {
         _cleanup_(table_freep) struct table *t = NULL;
 
-        if (!link_run_auxiliary(link, sql, result, &t))
-            return answer_permanent(result->error) && skip_proof(link, result);
+        /* The signal comes during the load of a dump. The test is repeated after it. */
+        if (!send_statement(link, ANSWER_STAGE_CONNECT, link->config->tag, sql, result, &t))
+            return answer_permanent(result->error) && result->error != ER_SIGNAL_EXCEPTION &&
+                   skip_proof(link, result);
         if (replication_proof_passed(t)) {
             store_gtid(link, t, 1);
             link->replication_proven = true;

@@ -29,7 +29,7 @@
     "not reach the cluster, so no member leads through it. Change the option and restart the server"
 
 /*
- * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
+ * @write begins a transaction, inserts a row and deletes it: that is replicated. The block returns the last
  * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
  * errors, because a session with an open transaction would never commit the lease. The process list shows
  * only the current part of the block, so the COMMIT carries @tag, the SQL comment by which we find our
@@ -38,10 +38,10 @@
  * The GTID also stays the same if Galera replays the commit after a conflict, so send it up to three times. A
  * loop in the block could be parsed again after DDL (R30.6).
  */
-#define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
+#define REPLICATION_PROOF_SQL(write, tag)                                                                    \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); "                            \
-    "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; START TRANSACTION; " insert        \
-    "; " remove "; COMMIT " tag "WORK; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
+    "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; " write "; COMMIT " tag            \
+    "WORK; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
 #define REPLICATION_PROOF_TRIES 3
 
 /* @answer is that of REPLICATION_PROOF_SQL. */

@@ -63,16 +63,28 @@ const char *schema_age_describe(const struct worker_facts *facts, char ret[WORKE
                        facts->revision, (unsigned)SCHEMA_REVISION_OLDEST);
 }
 
+static void store_age(struct link *link, struct worker_result *result)
+{
+    uint64_t revision = 0;
+
+    link->facts.schema_age = read_age(link, result, &revision);
+    link->facts.revision = (uint32_t)min_u64(revision, UINT32_MAX);
+    link->schema_age_read_ns = clocks_boot_ns();
+}
+
+enum schema_age schema_age_read_again(struct link *link)
+{
+    store_age(link, &(struct worker_result){0}); /* the next statement reports a broken connection */
+    return link->facts.schema_age;
+}
+
 /* With @claims, a conflict fails the test, because the DDL of init may be its cause. */
 static bool test(struct link *link, bool claims, struct worker_result *result)
 {
-    struct worker_facts *facts = &link->facts;
+    const struct worker_facts *facts = &link->facts;
     char text[WORKER_TEXT_MAX + 1];
-    uint64_t revision = 0;
 
-    facts->schema_age = read_age(link, result, &revision);
-    facts->revision = (uint32_t)min_u64(revision, UINT32_MAX);
-    link->schema_age_read_ns = clocks_boot_ns();
+    store_age(link, result);
     bool conflict = result->error == ER_LOCK_WAIT_TIMEOUT || result->error == ER_LOCK_DEADLOCK;
 
     if (schema_age_is_unusable(facts->schema_age) && link->config->require_lease_support)
@@ -89,10 +101,13 @@ bool schema_age_test(struct link *link, struct worker_result *result)
 bool schema_age_test_if_due(struct link *link, bool claims, struct worker_result *result)
 {
     enum schema_age age = link->facts.schema_age;
-    bool repeats = link->config->for_background_queue && age != SCHEMA_AGE_CURRENT &&
-                   clocks_boot_ns() - link->schema_age_read_ns >= REPEAT_NS;
+    bool is_stale = age != SCHEMA_AGE_CURRENT && clocks_boot_ns() - link->schema_age_read_ns >= REPEAT_NS;
+    bool repeats = link->config->for_background_queue && is_stale;
     bool is_due = claims ? age == SCHEMA_AGE_UNKNOWN && !link->config->for_rehearsal : repeats;
 
+    /* So that the other connections begin to use the procedures, too. A leader may renew on any schema. */
+    if (!is_due && is_stale && age == SCHEMA_AGE_PREVIOUS && link->config->require_lease_support)
+        schema_age_read_again(link);
     return !is_due || test(link, claims, result);
 }
 

@@ -18,6 +18,9 @@ bool schema_age_test(struct link *link, struct worker_result *result);
  */
 bool schema_age_test_if_due(struct link *link, bool claims, struct worker_result *result);
 
+/* Reads the age now, and refuses nothing. */
+enum schema_age schema_age_read_again(struct link *link);
+
 /* If the statement has missed a part of the schema because that is unusable now, says so in @result. */
 void schema_age_explain_error(struct link *link, struct worker_result *result);
 

@@ -218,6 +218,9 @@ static bool set_up_session(struct link *link, struct worker_result *result)
     for (size_t i = 0; i < ARRAY_SIZE(statements); i++)
         if (!link_run_auxiliary(link, statements[i], result, NULL))
             return false;
+    if (!link_dialect(link)->block_begin[0] && link->config->require_lease_support &&
+        mysql_set_server_option(link->mysql, MYSQL_OPTION_MULTI_STATEMENTS_ON) != 0)
+        return link_set_error(link, ANSWER_STAGE_CONNECT, result);
     return !link_dialect(link)->has_wsrep || disable_streaming(link, result);
 }
 

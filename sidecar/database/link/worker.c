@@ -17,6 +17,7 @@
 #include "database/link/local_account.h"
 #include "database/link/replication.h"
 #include "database/link/schema_age.h"
+#include "database/link/send.h"
 #include "database/link/session.h"
 #include "util/clocks.h"
 #include "util/macro.h"
@@ -31,7 +32,6 @@ struct worker {
     struct worker_config config;
     struct link link; /* used only by the thread, except to cancel */
     struct thread thread;
-    char *sql_buffer;
     int event_fd;
     _Atomic enum answer_stage stage;
 
@@ -40,11 +40,7 @@ struct worker {
     uint32_t op_id;
     enum worker_kind op_kind;
     bool op_causal;
-    /*
-     * The statement, inside sql_buffer. The thread uses it until the result is ready, and may write a prefix
-     * into the PREFIX_SIZE bytes before the statement.
-     */
-    char *op_sql;
+    char *op_sql; /* the thread uses it until the result is ready */
     struct worker_result result;
 
     /* used only by the owner */
@@ -79,7 +75,7 @@ static struct worker *destroy(struct worker *worker)
     if (worker->event_fd >= 0)
         close(worker->event_fd);
     explicit_bzero(worker->config.password, sizeof(worker->config.password));
-    free(worker->sql_buffer);
+    free(worker->op_sql);
     free(worker);
     return NULL;
 }
@@ -126,15 +122,15 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     worker->stage = stage;
     if (!session_set_causal(&worker->link, causal, result))
         return;
-    size_t length = (size_t)snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
-                                     causal ? link_dialect(&worker->link)->causal_prefix : "");
-    const char *text = memcpy(worker->op_sql - length, prefix, length);
+    snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
+             causal ? link_dialect(&worker->link)->causal_prefix : "");
     uint64_t started_ns = clocks_boot_ns();
 
     ok = schema_age_test_if_due(&worker->link, empty, result) &&
          (!waits || admission_wait(&worker->link, writes, result)) &&
          (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
-         link_run_submitted(&worker->link, stage, text, result, writes || empty ? NULL : &result->table) &&
+         send_statement(&worker->link, stage, prefix, worker->op_sql, result,
+                        writes || empty ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
     schema_age_explain_error(&worker->link, result);
@@ -144,7 +140,8 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
         admission_record_write(&worker->link, ok);
     if (ok && writes && result->changed_rows == 0)
         result->outcome = LEASE_RESULT_MISMATCH;
-    if (!ok && (worker_result_suspects_node(result) || answer_must_close(result->error))) {
+    if (!ok && (worker_result_suspects_node(result) || answer_must_close(result->error) ||
+                send_left_transaction(&worker->link, worker->op_sql, result->error))) {
         link_close(&worker->link);
         backoff_allow_one_try(&worker->config);
     }
@@ -213,13 +210,9 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     link_init(&worker->link, &worker->config);
     worker->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     r = worker->event_fd < 0 ? -errno : 0;
-    worker->sql_buffer = malloc(PREFIX_SIZE + sql_max(config) + 1);
-    if (r == 0 && worker->sql_buffer) {
-        worker->op_sql = worker->sql_buffer + PREFIX_SIZE;
-        r = thread_start(&worker->thread, worker_main, worker, STACK_SIZE);
-    } else if (r == 0) {
-        r = -ENOMEM;
-    }
+    worker->op_sql = malloc(sql_max(config) + 1);
+    if (r == 0)
+        r = worker->op_sql ? thread_start(&worker->thread, worker_main, worker, STACK_SIZE) : -ENOMEM;
     if (r < 0) {
         destroy(worker);
         return r;

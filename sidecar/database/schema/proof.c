@@ -15,8 +15,10 @@
 /* The id of the test row. It is never 1, the lock's own row. Concurrent inits usually get different ids. */
 #define PROOF_ID "2 + CONNECTION_ID() MOD 250"
 #define PROOF_SQL                                                                                            \
-    REPLICATION_PROOF_SQL("INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID ")",                 \
-                          "DELETE FROM galera_lease.schema_lock WHERE id = " PROOF_ID, "")
+    REPLICATION_PROOF_SQL("START TRANSACTION; INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID   \
+                          "); "                                                                              \
+                          "DELETE FROM galera_lease.schema_lock WHERE id = " PROOF_ID,                       \
+                          "")
 
 #define OPTIONS_SQL                                                                                          \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \

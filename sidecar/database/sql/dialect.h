@@ -58,8 +58,8 @@ struct dialect {
     const char *causal_switch;  /* turns causal reads on (1) or off (0) for the session; NULL: not needed */
     const char *no_wait_prefix; /* makes one statement fail at once on a locked table, where possible */
     const char *sending_state;  /* the process list's state of a thread that writes to its client */
-    const char *prune; /* deletes old history; takes lease, days, lease, days, "" or prune_receipts */
-    const char *prune_receipts; /* cleans up after the protected tables of SCHEMA_AGE_PREVIOUS */
+    /* What surrounds several statements that are sent as one. "": the connection must allow several. */
+    const char *block_begin, *block_end;
     const char *status_table;
 
     const struct dialect_schema *schema;
@@ -114,3 +114,9 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
 #define DIALECT_LEASE_TABLE_EXISTS                                                                           \
     "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "  \
     "'lease')"
+
+/* For the digest of the view v. It changes when the view gets its first own grant, or loses its last one. */
+#define DIALECT_VIEW_GRANT_SQL                                                                               \
+    "IF((security_type = 'DEFINER') = EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.Db = "               \
+    "'galera_lease' "                                                                                        \
+    "AND CAST(p.Table_name AS BINARY) = CAST(v.table_name AS BINARY)), NULL, 'granted')"

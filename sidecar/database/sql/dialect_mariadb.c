@@ -5,7 +5,8 @@
 static const struct dialect_schema schema = {
     .digests =
         "SELECT CONCAT('VIEW ', table_name) AS object, MD5(CONCAT_WS(' ', definer, security_type, "
-        "view_definition)) AS shown FROM information_schema.views WHERE table_schema = 'galera_lease' UNION "
+        "view_definition, " DIALECT_VIEW_GRANT_SQL ")) AS shown FROM information_schema.views v "
+        "WHERE table_schema = 'galera_lease' UNION "
         "ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(CONCAT_WS(' ', definer, sql_mode, action_timing, "
         "event_manipulation, event_object_table, action_statement)) FROM information_schema.triggers WHERE "
         "trigger_schema = 'galera_lease' UNION ALL SELECT CONCAT(type, ' ', name), MD5(CONCAT_WS(' ', "
@@ -68,14 +69,8 @@ const struct dialect dialect_mariadb = {
     .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",
     .no_wait_prefix = "SET STATEMENT lock_wait_timeout = 0 FOR ",
     .sending_state = "Writing to net",
-    /* The server reports the sum of the rows that all statements have changed. */
-    .prune = "BEGIN NOT ATOMIC "
-             "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-             "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; "
-             "CALL galera_lease.prune_requests('%s', %u); %sEND",
-    /* The handler: init may have dropped the procedure since we have read the schema's age. */
-    .prune_receipts = "BEGIN DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; "
-                      "CALL galera_lease.prune_receipts(); END; ",
+    .block_begin = "BEGIN NOT ATOMIC ",
+    .block_end = "; END",
     .status_table = "information_schema.global_status",
     .schema = &schema,
     .accounts = &accounts,

@@ -9,8 +9,9 @@
  */
 static const struct dialect_schema schema = {
     .digests = "SELECT CONCAT('VIEW ', CAST(table_name AS BINARY)) AS object, MD5(JSON_ARRAY(definer, "
-               "security_type, IF(table_comment = 'VIEW', view_definition, NULL))) AS shown FROM "
-               "information_schema.views JOIN information_schema.tables USING (table_schema, table_name) "
+               "security_type, IF(table_comment = 'VIEW', view_definition, NULL), " DIALECT_VIEW_GRANT_SQL
+               ")) AS shown FROM information_schema.views v JOIN information_schema.tables USING "
+               "(table_schema, table_name) "
                "WHERE table_schema = 'galera_lease' "
                "UNION ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(JSON_ARRAY(definer, sql_mode, "
                "action_timing, event_manipulation, event_object_table, action_statement)) FROM "
@@ -69,9 +70,9 @@ static const struct dialect_accounts accounts = {
 #define SETTINGS DIALECT_COMMON_SETTINGS ", max_execution_time = 0, information_schema_stats_expiry = 0"
 
 #define SHARED_FIELDS                                                                                        \
-    .causal_prefix = "", .no_wait_prefix = "", .prune_receipts = "", .sending_state = "Sending to client",   \
-    .prune = "CALL galera_lease.prune_history('%s', %u)",                                                    \
-    .status_table = "performance_schema.global_status", .schema = &schema, .accounts = &accounts
+    .causal_prefix = "", .no_wait_prefix = "", .sending_state = "Sending to client", .block_begin = "",      \
+    .block_end = "", .status_table = "performance_schema.global_status", .schema = &schema,                  \
+    .accounts = &accounts
 
 const struct dialect dialect_mysql = {
     .name = "mysql",

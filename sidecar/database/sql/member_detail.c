@@ -133,76 +133,46 @@ bool member_detail_has(const struct member_detail *d, enum condition_code code)
     return conditions_find(&all, code) != NULL;
 }
 
-struct assignment {
-    const char *column, *value; /* value NULL: SQL NULL */
-    size_t size;                /* of the longest value, with its NUL; 0: DETAIL_TEXT_SIZE */
-};
-
-/* Ends an INSERT with these columns. */
-static void add_assignments(struct strbuf *s, const struct assignment all[], size_t count)
+static void add_detail(struct strbuf *s, const char *text)
 {
-    for (size_t i = 0; i < count; i++) {
-        strbuf_add(s, ", %s = %s", all[i].column, all[i].value ? "" : "NULL");
-        if (all[i].value)
-            statement_add_quoted(s, all[i].value, (all[i].size ?: DETAIL_TEXT_SIZE) - 1);
-    }
-    for (size_t i = 0; i < count; i++)
-        strbuf_add(s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
-                   all[i].column);
+    statement_add_text(s, text, DETAIL_TEXT_SIZE - 1);
 }
 
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *d, uint64_t shared_ms)
 {
-    enum { START_COLUMNS = 6 };
-    char down_since[FORMAT_TIME_SIZE];
-    const char *settings[SETTINGS];
+    bool has_started = d->start.result != START_NEVER;
     struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    for (size_t i = 0; i < SETTINGS; i++)
-        settings[i] = d->settings[i].known ? d->settings[i].text : NULL;
-    format_utc_ms(sub_u64(shared_ms, d->down_ms), ' ', down_since);
-    const struct assignment all[] = {
-        {"sidecar", FORMAT(ROWS_WORD_MAX + 1, "%s", sidecar)},
-        {"digest", FORMAT(24, "%" PRIu64, d->digest)},
-        {"failover_ms", FORMAT(24, "%" PRIu64, d->failover_ms)},
-        {"controller", settings[SETTING_CONTROLLER]},
-        {"addresses", settings[SETTING_ADDRESSES]},
-        {"sync_paths", settings[SETTING_SYNC]},
-        {"extra_hooks", settings[SETTING_EXTRA_HOOKS]},
-        {"edited_files", d->files.edited},
-        {"edited_digest", FORMAT(24, "%" PRIu64, d->files.edited_digest)},
-        {"suspects_since", FORMAT(24, "%" PRIu64, d->files.suspects_since)},
-        {"suspect_files", d->files.suspects},
-        {"suspect_paths", d->files.suspect_paths},
-        {"access_warning", d->files.access},
-        {"old_program", d->old_program},
-        {"pending_step", d->withheld[0] ? DETAIL_WITHHELD_STEP : ""},
-        {"pending_for", d->withheld},
-        {"conditions", d->conditions, sizeof d->conditions},
-        {"nodes", member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""})},
-        {"command_identity", d->command_identity},
-        {"answered_ips", FORMAT(24, "%" PRIu64, d->network.answered)},
-        {"silent_ips", FORMAT(24, "%" PRIu64, d->network.silent)},
-        {"neighbours", d->network.neighbours},
-        {"ip_conflict", d->network.conflict},
-        {"down_since", d->down_ms != 0 && shared_ms != 0 ? down_since : NULL},
-        {"start_result", start_result_name(d->start.result)},
-        {"start_epoch", FORMAT(24, "%" PRIu64, d->start.epoch)},
-        {"start_at", d->start.at},
-        {"start_cause", d->start.cause},
-        {"start_log", d->start.log},
-        {"start_repeated", d->start.repeated ? "1" : "0"},
-    };
-    size_t count = ARRAY_SIZE(all) - (d->start.result == START_NEVER ? START_COLUMNS : 0);
-
-    count -= d->start.result == START_NEVER && d->down_ms == 0; /* keep the stored down_since, too */
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
-    add_assignments(&s, all, count);
-    return statement_end(&s);
+    strbuf_add(&s, "CALL galera_lease.write_member_detail('%s', '%s'", lease, member);
+    statement_add_text(&s, sidecar, ROWS_WORD_MAX);
+    strbuf_add(&s, ", %" PRIu64 ", %" PRIu64, d->digest, d->failover_ms);
+    for (size_t i = 0; i < SETTINGS; i++)
+        add_detail(&s, d->settings[i].known ? d->settings[i].text : NULL);
+    add_detail(&s, d->files.edited);
+    strbuf_add(&s, ", %" PRIu64 ", %" PRIu64, d->files.edited_digest, d->files.suspects_since);
+    add_detail(&s, d->files.suspects);
+    add_detail(&s, d->files.suspect_paths);
+    add_detail(&s, d->files.access);
+    add_detail(&s, d->old_program);
+    add_detail(&s, d->withheld[0] ? DETAIL_WITHHELD_STEP : "");
+    add_detail(&s, d->withheld);
+    statement_add_text(&s, d->conditions, sizeof d->conditions - 1);
+    add_detail(&s, member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
+    add_detail(&s, d->command_identity);
+    strbuf_add(&s, ", %" PRIu64 ", %" PRIu64, d->network.answered, d->network.silent);
+    add_detail(&s, d->network.neighbours);
+    add_detail(&s, d->network.conflict);
+    statement_add_time(&s, d->down_ms == 0 ? 0 : sub_u64(shared_ms, d->down_ms));
+    strbuf_add(&s, ", '%s', %" PRIu64, start_result_name(d->start.result), d->start.epoch);
+    add_detail(&s, has_started ? d->start.at : NULL);
+    add_detail(&s, d->start.cause);
+    add_detail(&s, d->start.log);
+    strbuf_add(&s, ", %d", d->start.repeated);
+    return statement_end_with_commit(&s);
 }
 
 static int compare_texts(const void *a, const void *b)

@@ -37,14 +37,6 @@ enum {
     ", IF(" OFFER_READ_SQL " IS NULL OR @@thread_handling = 'pool-of-threads', NULL, " PULSE_READ_SQL        \
     "), " OFFER_VERSION_SQL
 
-#define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
-
-static void add_insert(struct strbuf *s, const char *prefix, const char *lease, const char *rows)
-{
-    strbuf_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE_SQL ", ' %s'); ",
-               prefix, lease, rows);
-}
-
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce,
                     bool has_quick_ttl)
 {
@@ -53,32 +45,12 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     if (!rows_name_ok(lease))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    /* SELECT INTO, because a subquery would wait for the row lock of the hanging renewal. */
-    strbuf_add(
-        &s,
-        "BEGIN NOT ATOMIC DECLARE ours BOOLEAN; DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; "
-        "RESIGNAL; END; SELECT COUNT(*) INTO ours FROM galera_lease.lease WHERE name = '%s' AND mark <=> ",
-        lease);
+    strbuf_add(&s, "BEGIN NOT ATOMIC CALL galera_lease.pulse('%s', ", lease);
     if (nonce)
         statement_add_nonce(&s, nonce);
     else
-        strbuf_add(&s, "mark");
-    /*
-     * Pulse only if the server enforces CHECK constraints. One of them keeps a sidecar that does not
-     * know the mark from taking a lease that pulses have extended (R15.9).
-     */
-    strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
-    if (nonce) {
-        add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
-        add_insert(&s, "", lease, "VALUES (NULL)"); /* adds one, even if the wall clock went back */
-    } else {
-        /*
-         * Only test the INSERT, and wait for no lock. This test goes to every endpoint, so waiting threads
-         * would pile up on a node that is locked for a state transfer.
-         */
-        add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
-    }
-    strbuf_add(&s, "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s%s", STATUS("wsrep_cluster_status"),
+        strbuf_add(&s, "NULL");
+    strbuf_add(&s, "); SELECT @galera_lease_pulsed, %s, %s, %s, %s%s", STATUS("wsrep_cluster_status"),
                STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"), STATUS("wsrep_cluster_size"),
                nonce ? "" : VIEW_COLUMNS);
     if (has_quick_ttl && !nonce)

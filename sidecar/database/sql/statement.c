@@ -45,6 +45,31 @@ int statement_end(const struct strbuf *statement)
     return statement->overflow ? -E2BIG : (int)statement->length;
 }
 
+int statement_end_with_commit(struct strbuf *statement)
+{
+    strbuf_add(statement, ")" STATEMENT_COMMIT);
+    return statement_end(statement);
+}
+
+void statement_add_text(struct strbuf *call, const char *text, size_t max)
+{
+    strbuf_add(call, text ? ", " : ", NULL");
+    if (text)
+        statement_add_quoted(call, text, max);
+}
+
+void statement_add_time(struct strbuf *call, uint64_t ms)
+{
+    char text[FORMAT_TIME_SIZE];
+
+    statement_add_text(call, ms == 0 ? NULL : format_utc_ms(ms, ' ', text), sizeof text);
+}
+
+static void add_number(struct strbuf *call, bool is_known, uint64_t number)
+{
+    strbuf_add(call, ", %s", is_known ? FORMAT(24, "%" PRIu64, number) : "NULL");
+}
+
 int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
 {
     int n = vsnprintf(buffer, size, format, args);
@@ -99,22 +124,36 @@ static bool transition_ok(enum lease_write kind, const struct lease_version *fro
     return false;
 }
 
-static int call_write_lease(struct strbuf *s, const char *lease, const struct lease_version *expected,
-                            const struct lease_row *wanted, const char *hold_reason, bool unmarks)
+/* The arguments that write_lease and renew_lease begin with. */
+static void begin_lease_call(struct strbuf *s, const char *procedure, const char *lease,
+                             const struct lease_version *expected, unsigned flags)
 {
-    const char *without_mark = unmarks ? "FALSE" : "NULL";
-
-    strbuf_add(s, "CALL galera_lease.write_lease('%s', %" PRIu64 ", %" PRIu64 ", ", lease, expected->epoch,
-               expected->counter);
+    strbuf_add(s, "CALL galera_lease.%s('%s', %" PRIu64, procedure, lease, expected->epoch);
+    add_number(s, !(flags & STATEMENT_NO_ROW), expected->counter);
+    strbuf_add(s, ", ");
     statement_add_nonce(s, &expected->nonce);
-    strbuf_add(s, ", %" PRIu64 ", ", wanted->version.epoch);
-    statement_add_nonce(s, &wanted->version.nonce);
-    strbuf_add(s, ", '%s', %" PRIu32 ", '%s', '%s', %s, %" PRIu32 ", %" PRIu32 ", ", wanted->holder,
+}
+
+/* Their arguments from the holder to the reason of a hold. */
+static void add_wanted_row(struct strbuf *s, const struct lease_row *wanted, const char *hold_reason,
+                           unsigned flags)
+{
+    const char *without_mark = flags & STATEMENT_UNMARK ? "FALSE" : "NULL";
+
+    strbuf_add(s, ", '%s', %" PRIu32 ", '%s', '%s', %s, %" PRIu32 ", %" PRIu32, wanted->holder,
                wanted->ttl_ms, rows_state_name(wanted->state), wanted->target,
                wanted->marked ? "TRUE" : without_mark, wanted->pulse_ttl_ms, wanted->hold_ms);
-    if (hold_reason)
-        statement_add_quoted(s, hold_reason, ROWS_TEXT_MAX);
-    strbuf_add(s, "%s, %s)", hold_reason ? "" : "NULL", wanted->syncs ? "TRUE" : "FALSE");
+    statement_add_text(s, hold_reason, ROWS_TEXT_MAX);
+}
+
+static int call_write_lease(struct strbuf *s, const char *lease, const struct lease_version *expected,
+                            const struct lease_row *wanted, const char *hold_reason, unsigned flags)
+{
+    begin_lease_call(s, "write_lease", lease, expected, 0);
+    strbuf_add(s, ", %" PRIu64 ", ", wanted->version.epoch);
+    statement_add_nonce(s, &wanted->version.nonce);
+    add_wanted_row(s, wanted, hold_reason, flags);
+    strbuf_add(s, ", %s)", wanted->syncs ? "TRUE" : "FALSE");
     return statement_end(s);
 }
 
@@ -128,44 +167,17 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
         return -EINVAL;
     strbuf_init(&s, buffer, size);
     if (flags & STATEMENT_CALL)
-        return call_write_lease(&s, lease, expected, wanted, hold_reason, flags & STATEMENT_UNMARK);
+        return call_write_lease(&s, lease, expected, wanted, hold_reason, flags);
     if (kind != LEASE_WRITE_RENEW && kind != LEASE_WRITE_RELEASE && !(flags & STATEMENT_NO_ROW))
-        return -EINVAL; /* R31: after a claim by UPDATE, the old epoch could still commit */
-    strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
-               wanted->version.epoch, wanted->version.counter);
-    statement_add_nonce(&s, &wanted->version.nonce);
-    strbuf_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
-               wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
-    if (wanted->marked) {
-        strbuf_add(&s, ", pulse_ttl_ms = NULLIF(%" PRIu32 ", 0), mark = ", wanted->pulse_ttl_ms);
-        statement_add_nonce(&s, &wanted->version.nonce);
-    } else if (flags & STATEMENT_UNMARK) {
-        strbuf_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
-    }
-    if (wanted->offer.ttl_ms != 0) {
-        strbuf_add(&s, ", quick_offer = ");
+        return -EINVAL; /* R31: only write_lease fences the old epoch */
+    begin_lease_call(&s, "renew_lease", lease, expected, flags);
+    add_wanted_row(&s, wanted, hold_reason, flags);
+    strbuf_add(&s, ", %s, ", flags & STATEMENT_UNBLOCKED ? "TRUE" : "FALSE");
+    if (wanted->offer.ttl_ms != 0)
         offer_add(&s, &wanted->offer);
-    }
-    /* These columns are only for display. */
-    if (kind != LEASE_WRITE_RELEASE)
-        strbuf_add(&s, ", renewed_at = UTC_TIMESTAMP(3)");
-    if (wanted->hold_ms == 0)
-        strbuf_add(&s, ", hold_until = NULL, hold_reason = ''");
     else
-        strbuf_add(&s, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL %" PRIu32 "000 MICROSECOND",
-                   wanted->hold_ms);
-    if (wanted->hold_ms != 0 && hold_reason) {
-        strbuf_add(&s, ", hold_reason = ");
-        statement_add_quoted(&s, hold_reason, ROWS_TEXT_MAX);
-    }
-    strbuf_add(&s, " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
-               expected->epoch, expected->counter);
-    statement_add_nonce(&s, &expected->nonce);
-    if (flags & STATEMENT_UNBLOCKED)
-        strbuf_add(&s, " AND stopped_at IS NULL AND NOT reviving");
-    if (flags & STATEMENT_NO_ROW)
-        strbuf_add(&s, " AND FALSE");
-    return statement_end(&s);
+        strbuf_add(&s, "NULL");
+    return statement_end_with_commit(&s);
 }
 
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
@@ -185,7 +197,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
                                      STATEMENT_NO_ROW | (marks ? STATEMENT_UNMARK : 0));
     strcpy(wanted.target, lease);
     strbuf_init(&s, buffer, size);
-    return call_write_lease(&s, "~", &scratch, &wanted, NULL, marks);
+    return call_write_lease(&s, "~", &scratch, &wanted, NULL, marks ? STATEMENT_UNMARK : 0);
 }
 
 /* How soon the member could take over. Negative: it could not. */
@@ -257,11 +269,9 @@ int statement_claim_request(char *buffer, size_t size, const char *lease, uint64
 {
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    return statement_format(
-        buffer, size,
-        "UPDATE galera_lease.request SET claimed_by = '%s', claimed_at = UTC_TIMESTAMP(3) "
-        "WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = ''",
-        member, request, lease);
+    return statement_format(buffer, size,
+                            "CALL galera_lease.claim_request('%s', %" PRIu64 ", '%s')" STATEMENT_COMMIT,
+                            lease, request, member);
 }
 
 int statement_finish_request(char *buffer, size_t size, const char *lease, uint64_t request,
@@ -272,15 +282,11 @@ int statement_finish_request(char *buffer, size_t size, const char *lease, uint6
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
+    strbuf_add(&s, "CALL galera_lease.finish_request('%s', %" PRIu64 ", '%s', ", lease, request, member);
     statement_add_quoted(&s, outcome, ROWS_TEXT_MAX);
-    strbuf_add(
-        &s, ", finished_at = UTC_TIMESTAMP(3) WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = '%s'",
-        request, lease, member);
-    return statement_end(&s);
+    return statement_end_with_commit(&s);
 }
 
-/* Selects by id, so that a delayed statement cannot change requests that were claimed meanwhile. */
 int statement_abandon_requests(char *buffer, size_t size, const char *lease, const uint64_t *requests,
                                size_t count, const char *member, const char *outcome)
 {
@@ -289,37 +295,16 @@ int statement_abandon_requests(char *buffer, size_t size, const char *lease, con
     if (!rows_name_ok(lease) || !rows_name_ok(member) || count == 0)
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
-    statement_add_quoted(&s, outcome, ROWS_TEXT_MAX);
-    strbuf_add(&s, ", finished_at = UTC_TIMESTAMP(3) WHERE id IN (");
+    strbuf_add(&s, "CALL galera_lease.abandon_requests('%s', '", lease);
     for (size_t i = 0; i < count; i++)
-        strbuf_add(&s, "%s%" PRIu64, i ? ", " : "", requests[i]);
-    strbuf_add(&s, ") AND lease = '%s' AND claimed_by = '%s' AND outcome = ''", lease, member);
-    return statement_end(&s);
+        strbuf_add(&s, "%s%" PRIu64, i ? "," : "", requests[i]);
+    strbuf_add(&s, "', '%s', ", member);
+    statement_add_quoted(&s, outcome, ROWS_TEXT_MAX);
+    return statement_end_with_commit(&s);
 }
 
-#define HEARTBEAT_COLUMNS_MAX 17
-
-/* The columns to write, in the order of add_heartbeat_values(). */
-static size_t list_heartbeat_columns(const struct statement_heartbeat *h,
-                                     const char *ret[HEARTBEAT_COLUMNS_MAX])
-{
-    /* incarnation is last: assignments run left to right, and the others test its old value. */
-    static const char *const columns[] = {
-        "ready_at", "heartbeat", "epoch_seen", "priority", "port",   "http_port", "reason_code", "role",
-        "why_not",  "address",   "version",    "sidecar",  "digest", "seen_at",   "incarnation"};
-    size_t count = 0;
-
-    if (h->reads_pulse)
-        ret[count++] = "pulses_at";
-    if (h->shared_ms != 0)
-        ret[count++] = "clock_offset_ms";
-    memcpy(ret + count, columns, sizeof columns);
-    return count + ARRAY_SIZE(columns);
-}
-
-static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *incarnation,
-                                 const struct statement_heartbeat *h)
+int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
+                              const struct lease_nonce *incarnation, const struct statement_heartbeat *h)
 {
     static const struct lease_nonce no_incarnation;
     const struct {
@@ -328,68 +313,28 @@ static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *inc
     } texts[] = {{h->reason_code, ROWS_WORD_MAX}, {h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX},
                  {h->address, ROWS_ADDRESS_MAX},  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX},
                  {h->digest, ROWS_DIGEST_MAX}};
-
-    if (h->reads_pulse)
-        strbuf_add(s, "UTC_TIMESTAMP(3), ");
-    if (h->shared_ms != 0)
-        strbuf_add(s, "%" PRIu64 " - " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", ", h->shared_ms);
-    if (h->takeover_ns == LEASE_NEVER)
-        strbuf_add(s, "NULL, ");
-    else
-        strbuf_add(s, "UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 "000 MICROSECOND, ",
-                   h->takeover_ns / LEASE_NS_PER_MS);
-    strbuf_add(s, "%" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u, ", h->heartbeat, h->epoch_seen, h->priority,
-               h->port, h->http_port);
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        statement_add_quoted(s, texts[i].text, texts[i].max);
-        strbuf_add(s, ", ");
-    }
-    strbuf_add(s, "UTC_TIMESTAMP(3), ");
-    statement_add_nonce(s, h->ended ? &no_incarnation : incarnation);
-}
-
-int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
-                              const struct lease_nonce *incarnation, const struct statement_heartbeat *h)
-{
-    const char *columns[HEARTBEAT_COLUMNS_MAX];
-    size_t count = list_heartbeat_columns(h, columns);
     struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "INSERT INTO galera_lease.member (lease, name");
-    for (size_t i = 0; i < count; i++)
-        strbuf_add(&s, ", %s", columns[i]);
-    strbuf_add(&s, ") VALUES ('%s', '%s', ", lease, member);
-    add_heartbeat_values(&s, incarnation, h);
-    strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
-    for (size_t i = 0; i < count; i++) {
-        const char *c = columns[i];
-        if (h->take_over) {
-            strbuf_add(&s, "%s%s = VALUES(%s)", i > 0 ? ", " : "", c, c);
-        } else {
-            /*
-             * Keep the old value if another run of a sidecar wrote the row. The statement then changes no
-             * row, which tells the caller about that run.
-             */
-            strbuf_add(&s, "%s%s = IF(incarnation = ", i > 0 ? ", " : "", c);
-            statement_add_nonce(&s, incarnation);
-            strbuf_add(&s, ", VALUES(%s), %s)", c, c);
-        }
-    }
-    return statement_end(&s);
+    strbuf_add(&s, "CALL galera_lease.write_heartbeat('%s', '%s', ", lease, member);
+    if (h->take_over)
+        strbuf_add(&s, "NULL");
+    else
+        statement_add_nonce(&s, incarnation);
+    strbuf_add(&s, ", ");
+    statement_add_nonce(&s, h->ended ? &no_incarnation : incarnation);
+    strbuf_add(&s, ", %s", h->reads_pulse ? "TRUE" : "FALSE");
+    add_number(&s, h->shared_ms != 0, h->shared_ms);
+    add_number(&s, h->takeover_ns != LEASE_NEVER, h->takeover_ns / LEASE_NS_PER_MS);
+    strbuf_add(&s, ", %" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u", h->heartbeat, h->epoch_seen,
+               h->priority, h->port, h->http_port);
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+        statement_add_text(&s, texts[i].text ?: "", texts[i].max);
+    return statement_end_with_commit(&s);
 }
 
-/* A UTC literal, independent of the connection's time zone. */
-static void add_time(struct strbuf *s, uint64_t at_ms)
-{
-    char text[FORMAT_TIME_SIZE];
-
-    strbuf_add(s, "'%s'", format_utc_ms(at_ms, ' ', text));
-}
-
-/* IGNORE: the event may already be stored, if the answer to an earlier try was lost. */
 int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
                            const struct lease_nonce *incarnation, const struct statement_event *event)
 {
@@ -398,31 +343,17 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     if (!rows_name_ok(lease) || !rows_name_ok(member) || !event->what)
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(
-        &s,
-        "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, "
-        "number%s%s%s%s) VALUES ('%s', %" PRIu64 ", '%s', ",
-        event->clock_offset_ms != 0 ? ", clock_offset_ms" : "",
-        event->files_age_ms != 0 ? ", files_age_ms" : "", event->request_origin ? ", request_origin" : "",
-        event->last_push ? ", last_push" : "", lease, event->epoch, member);
-    statement_add_quoted(&s, event->what, ROWS_WORD_MAX);
-    strbuf_add(&s, ", ");
-    statement_add_quoted(&s, event->reason, ROWS_TEXT_MAX);
-    strbuf_add(&s, ", ");
-    add_time(&s, event->at_ms);
+    strbuf_add(&s, "CALL galera_lease.add_event('%s', %" PRIu64 ", '%s'", lease, event->epoch, member);
+    statement_add_text(&s, event->what, ROWS_WORD_MAX);
+    statement_add_text(&s, event->reason ?: "", ROWS_TEXT_MAX);
+    statement_add_time(&s, max_u64(event->at_ms, 1));
     strbuf_add(&s, ", %d, ", event->alarm);
     statement_add_nonce(&s, incarnation);
-    strbuf_add(&s, ", %" PRIu64, event->number);
-    if (event->clock_offset_ms != 0)
-        strbuf_add(&s, ", %" PRId64, event->clock_offset_ms);
-    if (event->files_age_ms != 0)
-        strbuf_add(&s, ", %" PRIu64, event->files_age_ms);
-    if (event->request_origin)
-        strbuf_add(&s, ", '%s'", event->request_origin);
-    if (event->last_push)
-        strbuf_add(&s, ", '%s'", event->last_push);
-    strbuf_add(&s, ")");
-    return statement_end(&s);
+    strbuf_add(&s, ", %" PRIu64 ", %" PRId64, event->number, event->clock_offset_ms);
+    add_number(&s, event->files_age_ms != 0, event->files_age_ms);
+    statement_add_text(&s, event->request_origin ?: "", ROWS_WORD_MAX);
+    statement_add_text(&s, event->last_push ?: "", ROWS_WORD_MAX);
+    return statement_end_with_commit(&s);
 }
 
 int statement_report_sync(char *buffer, size_t size, const char *lease, const char *member,
@@ -446,15 +377,11 @@ int statement_report_sync(char *buffer, size_t size, const char *lease, const ch
     return statement_end(&s);
 }
 
-int statement_prune_events(char *buffer, size_t size, enum server server, enum schema_age age,
-                           const char *lease, uint32_t days)
+int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days)
 {
-    const struct dialect *dialect = dialect_of(server);
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    return statement_format(buffer, size, dialect->prune, lease, (unsigned)days, lease, (unsigned)days,
-                            age == SCHEMA_AGE_PREVIOUS ? dialect->prune_receipts : "");
+    return statement_format(buffer, size, "CALL galera_lease.prune_history('%s', %" PRIu32 ")", lease, days);
 }
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */

@@ -13,10 +13,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "database/sql/dialect.h"
-#include "database/sql/version.h"
 #include "lease/core/lease.h"
 #include "util/strbuf.h"
+
+/* Ends the call of a procedure that answers whether it has changed a row, and leaves the commit to us. */
+#define STATEMENT_COMMIT "; COMMIT"
 
 #define STATEMENT_HANDOVERS_MAX 5
 #define STATEMENT_HISTORY_MAX   40
@@ -58,8 +59,8 @@ struct statement_event {
     uint64_t files_age_ms;
     /*
      * request_origin says who filed the request behind this event: one of action_origin_names. last_push says
-     * whether the synced files were stored before a release: "stored", "failed" or "unknown". Both go into
-     * the SQL unescaped. NULL leaves the column out.
+     * whether the synced files were stored before a release: "stored", "failed" or "unknown". Both may be
+     * NULL.
      */
     const char *request_origin, *last_push;
 };
@@ -82,6 +83,13 @@ void statement_add_quoted(struct strbuf *statement, const char *text, size_t max
 void statement_add_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
 int statement_end(const struct strbuf *statement);
 
+/* These add a further argument of a CALL, with its comma. NULL, and the time 0, become NULL. Times are UTC.
+ */
+void statement_add_text(struct strbuf *call, const char *text, size_t max);
+void statement_add_time(struct strbuf *call, uint64_t ms);
+/* Ends the arguments, and adds STATEMENT_COMMIT. */
+int statement_end_with_commit(struct strbuf *statement);
+
 /* Like vsnprintf() and snprintf(), but they return -E2BIG if the statement does not fit. */
 int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
@@ -94,8 +102,8 @@ int statement_read_lease(char *buffer, size_t size, const char *lease, bool read
 enum statement_flag {
     STATEMENT_UNMARK = 1,    /* clear the mark for pulses (R15) */
     STATEMENT_UNBLOCKED = 2, /* change nothing if stopped_at or reviving is set in the row (R16) */
-    STATEMENT_CALL = 4,      /* call write_lease, whose result says whether the row has changed */
-    STATEMENT_NO_ROW = 8,    /* only test that the account may send the UPDATE */
+    STATEMENT_CALL = 4,      /* call write_lease in place of renew_lease */
+    STATEMENT_NO_ROW = 8,    /* only test that the account may renew */
 };
 
 /*
@@ -110,7 +118,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 
 /* The statements of a rehearsal (R36). None commits a change. */
 enum statement_rehearsal {
-    REHEARSE_UPDATE, /* tests that the account may send the UPDATE of a renewal */
+    REHEARSE_UPDATE, /* tests that the account may renew */
     REHEARSE_CALL,   /* claims a scratch lease */
 };
 
@@ -139,8 +147,7 @@ int statement_write_heartbeat(char *buffer, size_t size, const char *lease, cons
 int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
                            const struct lease_nonce *incarnation, const struct statement_event *event);
 /* Deletes a limited number of events that are older than @days. */
-int statement_prune_events(char *buffer, size_t size, enum server server, enum schema_age age,
-                           const char *lease, uint32_t days);
+int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
  * number, origin. The kinds are:

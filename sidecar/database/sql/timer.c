@@ -35,40 +35,23 @@ bool timer_find_running(const struct table *t, uint64_t epoch, struct timer_row 
     return false;
 }
 
-static void add_time(struct strbuf *s, uint64_t ms)
-{
-    char text[FORMAT_TIME_SIZE];
-
-    strbuf_add(s, ", %s", ms == 0 ? "NULL" : FORMAT(40, "'%s'", format_utc_ms(ms, ' ', text)));
-}
-
 int timer_write_statement(char *buffer, size_t size, const char *lease, const struct timer_row *row)
 {
-    /* epoch is last: assignments run left to right, and the others test its old value. */
-    static const char *const columns[] = {"job",           "outcome",    "started_at", "ended_at",
-                                          "covered_until", "stopped_at", "epoch"};
     struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "INSERT INTO galera_lease.timer (lease, name");
-    for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
-        strbuf_add(&s, ", %s", columns[i]);
-    strbuf_add(&s, ") VALUES ('%s', ", lease);
-    statement_add_quoted(&s, row->name, TIMER_NAME_SIZE - 1);
-    strbuf_add(&s, ", ");
-    statement_add_quoted(&s, row->job, TIMER_NAME_SIZE - 1);
+    strbuf_add(&s, "CALL galera_lease.write_timer('%s'", lease);
+    statement_add_text(&s, row->name, TIMER_NAME_SIZE - 1);
+    statement_add_text(&s, row->job, TIMER_NAME_SIZE - 1);
     strbuf_add(&s, ", '%s'", outcomes[row->outcome]);
-    add_time(&s, row->started_ms);
-    add_time(&s, row->ended_ms);
-    add_time(&s, row->covered_ms);
-    add_time(&s, row->stopped_ms);
-    strbuf_add(&s, ", %" PRIu64 ") ON DUPLICATE KEY UPDATE ", row->epoch);
-    for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
-        strbuf_add(&s, "%s%s = IF(epoch <= VALUES(epoch), VALUES(%s), %s)", i > 0 ? ", " : "", columns[i],
-                   columns[i], columns[i]);
-    return statement_end(&s);
+    statement_add_time(&s, row->started_ms);
+    statement_add_time(&s, row->ended_ms);
+    statement_add_time(&s, row->covered_ms);
+    statement_add_time(&s, row->stopped_ms);
+    strbuf_add(&s, ", %" PRIu64, row->epoch);
+    return statement_end_with_commit(&s);
 }
 
 int timer_delete_statement(char *buffer, size_t size, const char *lease, const char *name)
@@ -78,9 +61,9 @@ int timer_delete_statement(char *buffer, size_t size, const char *lease, const c
     if (!rows_name_ok(lease))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "DELETE FROM galera_lease.timer WHERE lease = '%s' AND name = ", lease);
-    statement_add_quoted(&s, name, TIMER_NAME_SIZE - 1);
-    return statement_end(&s);
+    strbuf_add(&s, "CALL galera_lease.delete_timer('%s'", lease);
+    statement_add_text(&s, name, TIMER_NAME_SIZE - 1);
+    return statement_end_with_commit(&s);
 }
 
 /*
