@@ -109,6 +109,8 @@ static const struct flag {
      "set an existing account's password from password_file; copy that file to every host first"},
     {"accept-cluster", NULL, GROUP_RISK, STORE_TRUE, FIELD(accept_cluster),
      "this cluster replaces the one that the leases belong to; stop the old nodes first"},
+    {"replicas-ready", NULL, GROUP_DATABASE, STORE_TRUE, FIELD(replicas_ready),
+     "each asynchronous replica with a filter has the database galera_lease: do not stop for them"},
     {"restored", NULL, GROUP_OTHER, STORE_TRUE, FIELD(restored),
      "the database was restored: raise the epoch above all that can have been used since the backup"},
     {"long", NULL, GROUP_OTHER, STORE_TRUE, FIELD(long_list), "show all details"},

@@ -55,6 +55,7 @@ struct cli_options {
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch, handovers;
     bool change_password, accept_cluster, restored, dry_run, force, all, yes;
+    bool replicas_ready;
     bool adopt, no_selftest, reload; /* of enable */
     const char *dialect;             /* of init --print-sql */
     bool bulk;                       /* connect for file sync: see struct blocking_config */
@@ -100,7 +101,7 @@ int verb_files(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);
 
 /*
- * For enable's plan: refuses what init would refuse, and warns of replicas. It only reads. @db is the
+ * For enable's plan: refuses what init would refuse, also for replicas. It only reads. @db is the
  * administrator's connection, or NULL to open one. verb_init_previewed() then does the rest of verb_init().
  */
 int verb_init_preview(const struct cli_options *options, const struct config *config, struct blocking *db);
@@ -152,6 +153,12 @@ int session_open_current(const struct cli_options *options, const struct config 
 /* Replaces *@db after the endpoint @used has failed. That one is tried last from now on. */
 int session_reopen(const struct cli_options *options, struct config *config, bool writes, const char *used,
                    struct blocking **db);
+
+/*
+ * Logs in with the sidecars' account, whatever the schema is. @endpoint NULL: at the first one that answers.
+ * Prints nothing, and a refusal does not make the sidecar back off. NULL: it has failed.
+ */
+struct blocking *session_try_login(const struct config *config, const char *endpoint, uint64_t limit_ns);
 
 /* Connects to the endpoint @index only. Prints nothing if it is unreachable. */
 int session_open_endpoint(const struct cli_options *options, const struct config *config, size_t index,

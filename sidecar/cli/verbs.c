@@ -21,7 +21,7 @@
 #define WAIT_FLAGS   "wait no-wait "
 #define STOP_FLAGS   QUERY_FLAGS WAIT_FLAGS "reason after-job yes "
 #define ADMIN_FLAGS  "socket user password-file "
-#define INIT_FLAGS   ADMIN_FLAGS "account-host change-password accept-cluster yes "
+#define INIT_FLAGS   ADMIN_FLAGS "account-host change-password accept-cluster replicas-ready yes "
 
 static int verb_version(const struct cli_options *o)
 {

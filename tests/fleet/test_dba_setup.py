@@ -81,7 +81,8 @@ def test_enable_checks_privileges_and_replicas_before_its_first_change(unconfigu
     try:
         assert_refused(first, enable, 1, "it lacks ALTER ROUTINE, CREATE, ", ADVICE)
         sql(first, dba_page.sql("Privileges"))
-        assert step in first.run(enable + " --dry-run").stderr
+        assert_refused(first, enable + " --yes", 1, step, "--replicas-ready")
+        first.run(enable + " --dry-run --replicas-ready")
         assert on_terminal(enable + " --dry-run", "n").returncode == 0
         refused = on_terminal(enable, "n")
         assert refused.returncode == 1 and "not confirmed" in refused.stdout, refused.stdout

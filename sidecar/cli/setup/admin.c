@@ -140,14 +140,37 @@ static int log_in(const struct cli_options *o, const struct blocking_config *k, 
     return log_in_as(k, k->user, password, ret, error);
 }
 
-int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
+static struct blocking_config make_login(const struct cli_options *o, const struct config *c,
+                                         uint64_t limit_ns)
 {
-    char text[CONFIG_PATH_MAX + 8];
     struct blocking_config k = {.endpoint_count = 1,
                                 .user = o->user ? o->user : "root",
                                 .standalone = c->standalone,
                                 .experimental_pxc = c->experimental_pxc,
-                                .limit_ns = o->timeout_ns};
+                                .limit_ns = limit_ns};
+
+    config_get_tls(c, &k.tls);
+    return k;
+}
+
+struct blocking *admin_try_endpoint(const struct cli_options *o, const struct config *c, const char *endpoint,
+                                    uint64_t limit_ns)
+{
+    struct blocking_config k = make_login(o, c, limit_ns);
+    struct blocking_error error;
+    struct blocking *db = NULL;
+
+    if (endpoint_parse(endpoint, &k.endpoints[0]) != ENDPOINT_OK ||
+        (!k.endpoints[0].socket[0] && (!password[0] || c->tls_by_password)))
+        return NULL;
+    k.password = password[0] ? password : NULL;
+    return blocking_open(&k, &db, &error) == BLOCKING_OK ? db : NULL;
+}
+
+int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
+{
+    char text[CONFIG_PATH_MAX + 8];
+    struct blocking_config k = make_login(o, c, o->timeout_ns);
     struct blocking_error error = {0};
 
     if (o->socket)
@@ -160,7 +183,6 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
 
     if (r != ENDPOINT_OK)
         return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, endpoint_result_text(r));
-    config_get_tls(c, &k.tls);
     /* Without a flag for TLS, only a server that has made its own certificate can be verified. */
     bool lacks_tls_flag = !c->name[0] && c->tls && !c->tls_ca[0];
 

@@ -13,6 +13,13 @@
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 
+/*
+ * After admin_open(), tries --user and its password at another @endpoint of @config. Prints nothing. NULL: it
+ * has failed, or was not tried. TCP needs a password, and with tls_by_password a false server would get it.
+ */
+struct blocking *admin_try_endpoint(const struct cli_options *options, const struct config *config,
+                                    const char *endpoint, uint64_t limit_ns);
+
 /* The account that admin_open() has logged in with. */
 const char *admin_user(void);
 

@@ -9,11 +9,10 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/other_nodes.h"
 #include "cli/setup/raise_epoch.h"
-#include "cli/terminal.h"
+#include "cli/setup/replica_stop.h"
 #include "database/blocking/cluster.h"
 #include "database/link/remedy.h"
 #include "database/schema/login.h"
-#include "database/schema/replicas.h"
 #include "database/schema/schema.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
@@ -23,50 +22,6 @@
 #define UNKNOWN_PASSWORD "unknown" /* for plans that are only printed or previewed */
 #define NOTE_SIZE        4096
 #define LOGIN_LIMIT_NS   (3 * LEASE_NS_PER_S)
-
-/* ---------------------------------------------------------------- replicas */
-
-/* Before its first DDL, init warns that replicas with a table filter must be prepared. */
-
-static const char *const signs[] = {
-    [REPLICA_UNKNOWN] = "this account cannot see whether the database has an asynchronous replica",
-    [REPLICA_BINARY_LOG] = "this server has a binary log, so it may have an asynchronous replica",
-    [REPLICA_ACCOUNT] = "an account has REPLICATION SLAVE, so a node may have an asynchronous replica",
-    [REPLICA_CONNECTED] = "an asynchronous replica is connected to this server",
-};
-
-static int ask(struct blocking *db)
-{
-    uint64_t left_ns = blocking_time_left_ns(db);
-    bool confirmed = terminal_confirm("Are the replicas ready?");
-
-    blocking_set_timeout(db, left_ns);
-    return confirmed ? CLI_OK
-                     : output_fail(CLI_FAILED, "not confirmed. Nothing was changed\n"
-                                               "      do: prepare the replicas, and repeat this command");
-}
-
-/*
- * Warns if the database may have a replica. A first installation on a terminal also asks, if a replica is
- * likely. The answer uses up none of @db's time limit. CLI_OK, or an exit code after a line on stderr.
- */
-static int warn_of_replicas(const struct cli_options *o, struct blocking *db, bool first_installation)
-{
-    enum replica_sign sign = replicas_read_sign(db);
-    int r = session_require_reads(db, "cannot tell whether there are replicas, so nothing was changed");
-
-    if (r != CLI_OK || sign == REPLICA_NO_SIGN)
-        return r;
-    output_error("warning: %s. A replica that filters by table can stop at our schema, and then gets none of "
-                 "your rows (docs/dba.md)\n"
-                 "      do: run this once on each replica that has a filter. If it has stopped, START "
-                 "REPLICA afterwards",
-                 signs[sign]);
-    replicas_print_step(stderr, blocking_facts(db)->server, "          ");
-    return terminal_may_ask(o) && first_installation && sign >= REPLICA_ACCOUNT ? ask(db) : CLI_OK;
-}
-
-/* ---------------------------------------------------------------- the installation */
 
 static size_t count_sockets(const struct config *c)
 {
@@ -417,6 +372,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .sidecar = {.user = c->user},
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
+                                .replicas_ready = o->replicas_ready,
                                 .standalone = c->standalone,
                                 .has_quick_ttl =
                                     c->timing.quick_ttl_ns != 0 || o->given->timing.quick_ttl_ns != 0,
@@ -449,17 +405,17 @@ static int print_sql_for_new_lease(const struct cli_options *o, const char *name
     return r;
 }
 
-static int preview(const struct cli_options *o, const struct schema_plan *plan, struct blocking *db)
+static int preview(const struct cli_options *o, const struct config *c, const struct schema_plan *plan,
+                   struct blocking *db)
 {
-    enum schema_change change = SCHEMA_CHANGE_NONE;
+    bool writes_routines = false;
     struct blocking_error error = {0};
     char step[SCHEMA_STEP_SIZE];
-    int r = schema_preview(db, plan, &change, step, &error);
+    int r = schema_preview(db, plan, &writes_routines, step, &error);
 
     if (r != SCHEMA_OK)
         return explain_result(o, plan, db, r, step, &error);
-    return change == SCHEMA_CHANGE_NONE ? CLI_OK
-                                        : warn_of_replicas(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);
+    return writes_routines ? replica_stop_at_sign(o, c, db) : CLI_OK;
 }
 
 int verb_init_preview(const struct cli_options *o, const struct config *c, struct blocking *db)
@@ -485,7 +441,7 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
     if (r != CLI_OK)
         return r;
     set_account_hosts(o, c, host, &plan);
-    return preview(o, &plan, db);
+    return preview(o, c, &plan, db);
 }
 
 static int run(const struct cli_options *o, bool previewed)
@@ -523,7 +479,7 @@ static int run(const struct cli_options *o, bool previewed)
     if (r != CLI_OK)
         return r;
     set_account_hosts(o, &config, host, &plan);
-    r = previewed ? CLI_OK : preview(o, &plan, db);
+    r = previewed ? CLI_OK : preview(o, &config, &plan, db);
     return r == CLI_OK ? apply_schema(o, &config, &plan, db, !previewed) : r;
 }
 

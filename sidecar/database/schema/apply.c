@@ -5,6 +5,7 @@
 #include "database/blocking/cluster.h"
 #include "database/schema/work.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 /* Sets @ret_version to 0 if the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
@@ -257,7 +258,19 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
     }
 }
 
-int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
+static bool writes_routines(const struct schema_work *w)
+{
+    bool updates = schema_work_is_needed(w);
+
+    SCHEMA_FOREACH_PART (part, w->sink->server)
+        if (part->kind == SCHEMA_PART_CODE && !starts_with(part->name, "VIEW ") &&
+            (part->file == SCHEMA_FILE_LOG ? needs_log_less(w) : updates) &&
+            schema_survey_part_state(&w->survey, part) != SCHEMA_PRESENT)
+            return true;
+    return false;
+}
+
+int schema_preview(struct blocking *db, const struct schema_plan *plan, bool *ret_writes_routines,
                    char *ret_step, struct blocking_error *ret_error)
 {
     struct sink sink = {.server = blocking_facts(db)->server, .db = db, .error = ret_error, .step = ret_step};
@@ -266,10 +279,7 @@ int schema_preview(struct blocking *db, const struct schema_plan *plan, enum sch
     ret_step[0] = '\0';
     int r = schema_plan_ok(plan) ? check_preconditions(&work) : SCHEMA_BAD_PLAN;
 
-    if (r == 0 && work.version != SCHEMA_VERSION)
-        *ret = SCHEMA_CHANGE_FIRST_INSTALLATION;
-    else if (r == 0)
-        *ret = is_up_to_date(&work) ? SCHEMA_CHANGE_NONE : SCHEMA_CHANGE_SOME;
+    *ret_writes_routines = r == 0 && writes_routines(&work);
     schema_work_deinit(&work);
     return sink_require_reads(&sink) ?: r;
 }

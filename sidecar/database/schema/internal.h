@@ -60,6 +60,8 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
 /* Lists the first column of @names in sink->step, and returns @refusal. */
 int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal);
+/* Prints a statement that fails with the text of @galera_lease_refusal, if set. It may have no comma. */
+void sink_print_signal(const struct sink *sink);
 void sink_warn(const struct sink *sink, const char *text);
 void sink_pause(void); /* between two polls or attempts */
 

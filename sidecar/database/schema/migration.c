@@ -154,23 +154,6 @@ int schema_migration_drop_retired(struct schema_work *w)
     "EXISTS (SELECT 1 FROM information_schema.tables\n"                                                      \
     "        WHERE table_schema = 'galera_lease' AND table_name = '" name "')"
 
-/*
- * Fails if @galera_lease_refusal is set. MySQL has no conditional SIGNAL in a script. There we set sql_mode
- * to the text, which the server quotes in its error, up to the first comma.
- */
-static void print_signal(const struct sink *sink)
-{
-    if (sink->server == SERVER_MARIADB)
-        fputs("DELIMITER $$\n"
-              "IF @galera_lease_refusal IS NOT NULL THEN\n"
-              "    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = @galera_lease_refusal;\n"
-              "END IF$$\n"
-              "DELIMITER ;\n\n",
-              sink->file);
-    else
-        fputs("SET SESSION sql_mode = COALESCE(@galera_lease_refusal, @@SESSION.sql_mode);\n\n", sink->file);
-}
-
 /* A statement that names a missing table fails as a whole, so the query is prepared only if it is needed. */
 static void print_refusal(FILE *file, const struct refusal *refusal)
 {
@@ -204,7 +187,7 @@ void schema_migration_print_refusals(const struct sink *sink)
           file);
     for (size_t i = 0; i < ARRAY_SIZE(refusals); i++)
         print_refusal(file, &refusals[i]);
-    print_signal(sink);
+    sink_print_signal(sink);
 }
 
 int schema_migration_print_removal(struct sink *sink)

@@ -75,6 +75,20 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
 
 /* ------------------------------------------------------------------ the statements */
 
+static void print_replica_stop(const struct sink *sink, const struct schema_plan *plan)
+{
+    fprintf(sink->file,
+            "-- The script stops at a sign of a replica. Set this to TRUE once the replicas are ready.\n"
+            "SET @galera_lease_replicas_ready = %s;\n"
+            "SET @galera_lease_refusal = IF(NOT @galera_lease_replicas_ready AND (\n    ",
+            plan->replicas_ready ? "TRUE" : "FALSE");
+    replicas_print_test(sink->file, sink->server);
+    fputs("),\n    'Nothing was changed: take the step for replicas at the top of this script. Then set "
+          "@galera_lease_replicas_ready there', NULL);\n",
+          sink->file);
+    sink_print_signal(sink);
+}
+
 /*
  * The script never drops a routine that must always exist (permanent_body), so an old body may remain. In
  * that case these statements clear the routine's hash in schema_code, which makes the next init replace it.
@@ -149,6 +163,7 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
     print_summary(&sink, plan);
+    print_replica_stop(&sink, plan);
     schema_migration_print_refusals(&sink);
     if (server == SERVER_MARIADB)
         schema_roles_print_grant_check(file);

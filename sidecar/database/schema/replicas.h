@@ -1,20 +1,32 @@
 #pragma once
-/* Detects asynchronous replicas of the database, and prints the statements that a filtered replica needs. */
+/*
+ * Finds signs of an asynchronous replica. One that filters by table skips our CREATE DATABASE, but not our
+ * routines, and stops at the first of them (R29).
+ *
+ * A result is valid only if blocking_failed_read() reports no failed query afterwards.
+ */
 #include <stdio.h>
 
 #include "database/blocking/blocking.h"
 
-/* Evidence that a replica exists, from the weakest to the strongest. */
-enum replica_sign {
-    REPLICA_NO_SIGN,
-    REPLICA_UNKNOWN,    /* this account cannot see the accounts of others */
-    REPLICA_BINARY_LOG, /* this server writes a binary log */
-    REPLICA_ACCOUNT,    /* a replication account exists: another node may have a replica */
-    REPLICA_CONNECTED,  /* a replica is connected to this server */
+#define REPLICAS_ACCOUNT_SIZE 400
+
+struct replica_source {
+    bool has_replica; /* one is connected, or has been since the server's start */
+    bool has_binary_log;
 };
 
-/* The result is valid only if blocking_failed_read() reports no failed query afterwards. */
-enum replica_sign replicas_read_sign(struct blocking *db);
+/* Needs no privilege on MariaDB, and PROCESS on MySQL. */
+struct replica_source replicas_read_source(struct blocking *db);
+
+/*
+ * Finds an account or role that is made for a replica; "": there is none. All nodes have the same accounts.
+ * False: our account may not read them.
+ */
+bool replicas_find_account(struct blocking *db, char ret[static REPLICAS_ACCOUNT_SIZE]);
+
+/* Prints an SQL condition with the same tests, for a script that sees only its own node. */
+void replicas_print_test(FILE *file, enum server server);
 
 /* Prints the statements to run on a replica. Each line begins with @prefix. */
 void replicas_print_step(FILE *file, enum server server, const char *prefix);

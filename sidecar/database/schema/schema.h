@@ -29,6 +29,7 @@ struct schema_plan {
     struct schema_account operator_, reader;
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
+    bool replicas_ready; /* the printed script does not stop at a sign of a replica */
     bool standalone;     /* a single server: no replication needed */
     bool has_quick_ttl;  /* the lease table needs the column for offers */
     bool restored;       /* the listed members come from a dump */
@@ -71,17 +72,11 @@ bool schema_roles_are_unsafe(struct blocking *db);
 /* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
 int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);
 
-enum schema_change {
-    SCHEMA_CHANGE_NONE,
-    SCHEMA_CHANGE_SOME,
-    SCHEMA_CHANGE_FIRST_INSTALLATION,
-};
-
 /*
- * Finds out what schema_apply() would change. It only reads, and returns those refusals of schema_apply()
- * that need no write and no wait.
+ * Finds out whether schema_apply() would create or replace a routine. It only reads, and returns those
+ * refusals of schema_apply() that need no write and no wait.
  */
-int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
+int schema_preview(struct blocking *db, const struct schema_plan *plan, bool *ret_writes_routines,
                    char *ret_step, struct blocking_error *ret_error);
 
 /*

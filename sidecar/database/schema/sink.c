@@ -138,3 +138,17 @@ int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
                      " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
                      plan->lease, plan->ttl_ms, plan->lease);
 }
+
+/* MySQL has no conditional SIGNAL in a script. There we set sql_mode to the text, which its error quotes. */
+void sink_print_signal(const struct sink *sink)
+{
+    if (sink->server == SERVER_MARIADB)
+        fputs("DELIMITER $$\n"
+              "IF @galera_lease_refusal IS NOT NULL THEN\n"
+              "    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = @galera_lease_refusal;\n"
+              "END IF$$\n"
+              "DELIMITER ;\n\n",
+              sink->file);
+    else
+        fputs("SET SESSION sql_mode = COALESCE(@galera_lease_refusal, @@SESSION.sql_mode);\n\n", sink->file);
+}

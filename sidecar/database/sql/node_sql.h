@@ -65,3 +65,6 @@
 #define NODE_ROLE_SQL "SELECT NULLIF(CURRENT_ROLE(), 'NONE')"
 
 #define NODE_GRANTS_SQL "SHOW GRANTS"
+
+/* The node's position in the list of NODE_ADDRESSES_SQL. */
+#define NODE_INDEX_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_local_index'"

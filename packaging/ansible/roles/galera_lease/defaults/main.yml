@@ -9,4 +9,5 @@ galera_lease_settings: {}
 galera_lease_first_host: ""
 galera_lease_enable_flags: []
 galera_lease_init_flags: []
+galera_lease_replicas_ready: false
 galera_lease_allow_handover: true

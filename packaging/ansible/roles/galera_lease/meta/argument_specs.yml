@@ -43,6 +43,11 @@ argument_specs:
         description: Flags for the first enable and for init, such as --user and --password-file.
         type: list
         elements: str
+      galera_lease_replicas_ready:
+        description: >-
+          Each asynchronous replica with a filter has taken the step of docs/dba.md. If false, an installation
+          or an upgrade of the schema fails at a sign of a replica.
+        type: bool
       galera_lease_allow_handover:
         description: If false, the play fails when the leader needs a restart.
         type: bool

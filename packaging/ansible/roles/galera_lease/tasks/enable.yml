@@ -15,7 +15,7 @@
       {{ ['--unit'] | product(galera_lease_units) | flatten
          + (['--command', galera_lease_command] if galera_lease_command else [])
          + galera_lease_settings | galera_lease_flags
-         + galera_lease_enable_flags + galera_lease_init_flags }}
+         + galera_lease_enable_flags + galera_lease_schema_flags }}
 
 - name: Show its warnings
   ansible.builtin.debug:

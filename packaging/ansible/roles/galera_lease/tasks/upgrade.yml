@@ -8,7 +8,7 @@
   ansible.builtin.shell:
     cmd: >-
       galera-lease init --json --lease {{ galera_lease_name | quote }}
-      {{ galera_lease_init_flags | map('quote') | join(' ') }}
+      {{ galera_lease_schema_flags | map('quote') | join(' ') }}
   register: galera_lease_init
   when:
     - inventory_hostname == (galera_lease_hosts | selectattr('old_build') | first).name

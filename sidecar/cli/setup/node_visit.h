@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * Lets init and enable read from each node before they change anything. They have the administrator's
+ * connection to one node. The other endpoints get the sidecars' login if that account exists, and else the
+ * administrator's. Often neither works: on a new cluster, root may log in only through the local socket.
+ */
+#include "cli/cli.h"
+
+struct node_visit {
+    uint64_t nodes, unseen; /* of the cluster's present members */
+    char addresses[512];    /* of the unseen ones that announce an address */
+    bool is_complete;       /* also no endpoint is down, or outside the cluster */
+};
+
+/* May call blocking_query_or_null(). If that fails on another node than @admin's, the node is unseen. */
+typedef void node_visit_fn(struct blocking *db, void *context);
+
+/* Calls @read for @admin, and once for each other node. Afterwards, call session_require_reads(@admin). */
+struct node_visit node_visit_all(const struct cli_options *options, const struct config *config,
+                                 struct blocking *admin, node_visit_fn *read, void *context);
