@@ -1,7 +1,8 @@
 # Workers, statements, answer classes, the client of the loop, and the blocking helper of the verbs.
 db_deps = [dep_dl, dep_jansson, dep_mariadb, dep_threads, util_dep]
 libdb = static_library('db',
-  'blocking/blocking.c', 'blocking/blocking_request.c', 'blocking/cluster.c', 'blocking/report_read.c',
+  'blocking/blocking.c', 'blocking/blocking_request.c', 'blocking/cluster.c', 'blocking/connections.c',
+  'blocking/report_read.c',
   'client/background_queue.c', 'client/client.c', 'client/client_background.c', 'client/controller_node.c',
   'client/dashboard_reads.c', 'client/pulse_mark.c', 'client/pulse_sender.c', 'client/rehearsal.c',
   'client/route.c', 'client/route_slow.c', 'client/route_stall.c', 'client/route_status.c',

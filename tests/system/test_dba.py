@@ -1,6 +1,7 @@
 """What docs/dba.md says about the SQL to hand over, the privileges and the removal."""
 
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -148,3 +149,30 @@ def test_plan_names_debezium_before_the_first_ddl(group, start_cluster, binlog):
     code, output = enable(group.add(1), *flags)
     assert code == 0 and (option in output) == bool(binlog), output
     assert option in (ROOT / "docs/dba.md").read_text()
+
+
+def test_new_lease_leaves_half_of_the_connections(group, server, member):
+    """Each lease counts with six connections, even while only its first host runs."""
+    host = group.add(2)
+    flags = "--command", UNUSED_PROGRAM, "--socket", server.socket
+    run_ok(member, "init")
+    assert_complete(member)
+    (host.dir / "etc").mkdir()
+    shutil.copy(group.dir / "password", host.dir / "etc")
+    (host.dir / "etc/password").chmod(0o600)
+
+    server.query("SET GLOBAL max_connections = 23")
+    for more in (), ("--dry-run",):
+        code, output = enable(host, *flags, *more, lease="second")
+        assert code == 1 and "need 12 connections" in output and "max_connections (23)" in output, output
+    assert server.query("SELECT name FROM galera_lease.lease") == ((group.lease,),)
+    assert [file.name for file in (host.dir / "etc").iterdir()] == ["password"]
+    server.query(re.search(r"SET GLOBAL max_connections = \d+", output)[0])
+    assert enable(host, *flags, "--dry-run", lease="second")[0] == 0
+    server.query("SET GLOBAL max_connections = 24")
+    assert enable(host, *flags, "--dry-run", lease="second")[0] == 0
+
+    server.query("SET GLOBAL max_connections = 11")
+    code, output = enable(host, *flags, "--dry-run")  # it joins
+    assert code == 0, output
+    assert "over half of its max_connections (11)" in member.cli("check").stdout

@@ -93,18 +93,15 @@ static void check_wait_timeout(const struct check_facts *facts, const struct nod
 /* We are a guest: the applications must keep room for their own connections. */
 void check_connections(const struct check_facts *facts, struct findings *f)
 {
-    uint64_t own, max;
+    char remedy[FINDING_TEXT_SIZE];
 
     FACTS_FOREACH_NODE (n, facts)
-        if (parse_u64(facts_node_value(n, "own_connections"), &own) == 0 &&
-            parse_u64(facts_node_value(n, "max_connections"), &max) == 0 && own > max / 2)
+        if (connections_exceed_half(n->connections))
             findings_add(f, FINDING_WARN, "setting", n->endpoint,
-                         FORMAT(128,
-                                "SET GLOBAL max_connections = %" PRIu64 ", and in the server's configuration",
-                                max + 2 * own),
-                         "the sidecars of all leases take %" PRIu64 " connections, over half of its "
+                         connections_format_remedy(n->connections, remedy, sizeof remedy),
+                         "the sidecars of all leases need %" PRIu64 " connections, over half of its "
                          "max_connections (%" PRIu64 "): applications may be refused",
-                         own, max);
+                         n->connections.needed, n->connections.max);
 }
 
 /* R36.6: the rehearsals share one refusal less than the server allows. */

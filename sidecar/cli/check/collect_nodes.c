@@ -308,7 +308,6 @@ static void probe_node(void *userdata)
     query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
-    query_values(db, n, NODE_OWN_CONNECTIONS_SQL);
     if (blocking_dialect(db)->has_wsrep)
         query_provider_options(db, n);
     wait_pause(pause_ns);
@@ -317,8 +316,11 @@ static void probe_node(void *userdata)
     struct component_view second = query_view(db);
 
     n->view = merge_views(&first, &second);
-    if (n->server.primary && !schema_age_is_unusable(n->server.schema_age))
+    if (n->server.primary && !schema_age_is_unusable(n->server.schema_age)) {
         read_stall_facts(db, p->login->config, n);
+        if (blocking_failed_read(db, &error) == BLOCKING_OK) /* else it would wait for the same lock */
+            n->connections = connections_read(db, p->login->config->user, 0);
+    }
     if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
         keep_first_failure(&n->unknown, &error);
     n->blocked = n->unknown.error == ER_LOCK_WAIT_TIMEOUT || n->unknown.error == ER_STATEMENT_TIMEOUT ||

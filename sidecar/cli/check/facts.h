@@ -13,6 +13,7 @@
 #include "controller/systemd/shape.h"
 #include "controller/systemd/startable.h"
 #include "controller/systemd/trackable.h"
+#include "database/blocking/connections.h"
 #include "database/facts/freshness.h"
 #include "database/facts/lease_summary.h"
 #include "database/facts/selftest_record.h"
@@ -94,6 +95,7 @@ struct node_facts {
     struct worker_facts server;
     struct read_failure unknown; /* the first query that failed */
     struct catalog_facts catalog;
+    struct connections connections;
     size_t value_count; /* global variables and status */
     struct {
         char name[48], text[112];

@@ -14,6 +14,7 @@
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/dba.h"
+#include "cli/setup/enable_room.h"
 #include "cli/setup/unreached.h"
 #include "controller/hook/pid_directory.h"
 #include "database/sql/node_sql.h"
@@ -323,6 +324,8 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     plan_set_progress(plan, "writing configuration files");
     int r = load_planned_config(f, text);
 
+    if (r == CLI_OK)
+        r = enable_room_verify(o, f->config, f->db);
     return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
 }
 

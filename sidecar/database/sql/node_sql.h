@@ -17,11 +17,14 @@
     "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', "                                              \
     "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet', 'socket', "         \
     "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only', 'have_ssl', " \
-    "'ssl_cert', 'thread_handling', 'max_connections', 'check_constraint_checks')"
+    "'ssl_cert', 'thread_handling', 'check_constraint_checks')"
 
 #define NODE_INIT_CONNECT_SQL "SELECT LEFT(@@global.init_connect, 1000)"
 
 #define NODE_CLUSTER_SIZE_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'"
+
+/* The node's position in the list of NODE_ADDRESSES_SQL. */
+#define NODE_INDEX_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_local_index'"
 
 /* Sent as a causal read, this waits until the node has applied all earlier commits. It needs no privilege. */
 #define NODE_CATCH_UP_SQL "SELECT 1"
@@ -30,11 +33,6 @@
     "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "          \
     "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "         \
     "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')"
-
-/* All leases that `enable` has set up share one account. */
-#define NODE_OWN_CONNECTIONS_SQL                                                                             \
-    "SELECT 'own_connections', COUNT(*) FROM information_schema.processlist WHERE "                          \
-    "HEX(user) = HEX(SUBSTRING_INDEX(USER(), '@', 1))"
 
 #define NODE_HAS_BINLOG_SQL "SELECT @@global.log_bin"
 
@@ -65,6 +63,3 @@
 #define NODE_ROLE_SQL "SELECT NULLIF(CURRENT_ROLE(), 'NONE')"
 
 #define NODE_GRANTS_SQL "SHOW GRANTS"
-
-/* The node's position in the list of NODE_ADDRESSES_SQL. */
-#define NODE_INDEX_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_local_index'"

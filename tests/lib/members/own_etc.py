@@ -13,7 +13,7 @@ mount --bind "$1" /etc/galera-lease && shift && exec "$@"
 """
 
 
-def enable(member, *flags):
+def enable(member, *flags, lease=None):
     """(exit code, output). The member's configuration, if it has one, is in member.dir / "etc"."""
     etc = member.dir / "etc"
     etc.mkdir(exist_ok=True)
@@ -21,7 +21,7 @@ def enable(member, *flags):
         (etc / f"{member.group.lease}.conf").write_text(member.config.read_text())
     done = subprocess.run(
         [*member.prefix, *member.node.inside(), "unshare", "-m", "sh", "-c", SCRIPT, "sh", etc]
-        + [BINARY, "enable", "--lease", member.group.lease, *map(str, flags)],
+        + [BINARY, "enable", "--lease", lease or member.group.lease, *map(str, flags)],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,

@@ -1,0 +1,52 @@
+#include "cli/setup/enable_room.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/setup/node_visit.h"
+#include "database/blocking/connections.h"
+#include "util/cleanup.h"
+
+/* A DBA's script or an interrupted enable leaves a row that no sidecar has used. */
+#define IS_USED_SQL                                                                                          \
+    "SELECT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s' AND epoch > 0) OR "                   \
+    "EXISTS (SELECT 1 FROM galera_lease.member WHERE lease = '%s')"
+
+struct fullest_node {
+    const char *user;
+    struct connections connections; /* of the node that needs the highest limit; zeros: all have room */
+    char endpoint[ENDPOINT_TEXT_MAX + 1];
+};
+
+static void read_node(struct blocking *db, void *context)
+{
+    struct fullest_node *fullest = context;
+    struct connections c = connections_read(db, fullest->user, 1);
+
+    if (!connections_exceed_half(c) || c.needed <= fullest->connections.needed)
+        return;
+    fullest->connections = c;
+    snprintf(fullest->endpoint, sizeof fullest->endpoint, "%s", blocking_endpoint(db));
+}
+
+int enable_room_verify(const struct cli_options *o, const struct config *c, struct blocking *admin)
+{
+    _cleanup_(table_freep) struct table *used = blocking_query_or_null(admin, IS_USED_SQL, c->name, c->name);
+    struct fullest_node fullest = {.user = c->user};
+    char remedy[128];
+
+    if (!table_equals(used, 0, 0, "1"))
+        node_visit_all(o, c, admin, read_node, &fullest);
+    int r = session_require_reads(admin, "cannot count the sidecars' connections, so nothing was changed");
+
+    if (r != CLI_OK || !connections_exceed_half(fullest.connections))
+        return r;
+    return output_fail(CLI_FAILED,
+                       "with the lease %s, the sidecars of all leases need %" PRIu64
+                       " connections at %s. That "
+                       "is over half of its max_connections (%" PRIu64 "), so applications could be refused. "
+                       "Nothing was changed\n"
+                       "      do: on each node that has less: %s",
+                       c->name, fullest.connections.needed, fullest.endpoint, fullest.connections.max,
+                       connections_format_remedy(fullest.connections, remedy, sizeof remedy));
+}
