@@ -158,7 +158,8 @@ int session_reopen(const struct cli_options *options, struct config *config, boo
  * Logs in with the sidecars' account, whatever the schema is. @endpoint NULL: at the first one that answers.
  * Prints nothing, and a refusal does not make the sidecar back off. NULL: it has failed.
  */
-struct blocking *session_try_login(const struct config *config, const char *endpoint, uint64_t limit_ns);
+struct blocking *session_try_login(const struct config *config, const char *endpoint, uint64_t limit_ns,
+                                   struct blocking_error *ret_error);
 
 /* Connects to the endpoint @index only. Prints nothing if it is unreachable. */
 int session_open_endpoint(const struct cli_options *options, const struct config *config, size_t index,

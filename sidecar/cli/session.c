@@ -395,11 +395,11 @@ int session_print_connect_error(int result, const struct blocking_error *e)
     return session_print_error(silent ? "cannot reach the database" : "cannot use the database", result, e);
 }
 
-struct blocking *session_try_login(const struct config *c, const char *endpoint, uint64_t limit_ns)
+struct blocking *session_try_login(const struct config *c, const char *endpoint, uint64_t limit_ns,
+                                   struct blocking_error *ret_error)
 {
     static char password[ENDPOINT_PASSWORD_MAX + 1]; /* the connection keeps this pointer */
     struct blocking *db = NULL;
-    struct blocking_error error;
     struct blocking_config k;
 
     if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
@@ -409,5 +409,5 @@ struct blocking *session_try_login(const struct config *c, const char *endpoint,
     k.limit_ns = limit_ns;
     k.require_lease_support = false;
     k.lease = k.run_dir = NULL;
-    return blocking_open(&k, &db, &error) == BLOCKING_OK ? db : NULL;
+    return blocking_open(&k, &db, ret_error) == BLOCKING_OK ? db : NULL;
 }

@@ -154,17 +154,16 @@ static struct blocking_config make_login(const struct cli_options *o, const stru
 }
 
 struct blocking *admin_try_endpoint(const struct cli_options *o, const struct config *c, const char *endpoint,
-                                    uint64_t limit_ns)
+                                    uint64_t limit_ns, struct blocking_error *ret_error)
 {
     struct blocking_config k = make_login(o, c, limit_ns);
-    struct blocking_error error;
     struct blocking *db = NULL;
 
     if (endpoint_parse(endpoint, &k.endpoints[0]) != ENDPOINT_OK ||
         (!k.endpoints[0].socket[0] && (!password[0] || c->tls_by_password)))
         return NULL;
     k.password = password[0] ? password : NULL;
-    return blocking_open(&k, &db, &error) == BLOCKING_OK ? db : NULL;
+    return blocking_open(&k, &db, ret_error) == BLOCKING_OK ? db : NULL;
 }
 
 int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)

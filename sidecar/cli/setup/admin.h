@@ -18,7 +18,8 @@ int admin_open(const struct cli_options *options, const struct config *config, s
  * has failed, or was not tried. TCP needs a password, and with tls_by_password a false server would get it.
  */
 struct blocking *admin_try_endpoint(const struct cli_options *options, const struct config *config,
-                                    const char *endpoint, uint64_t limit_ns);
+                                    const char *endpoint, uint64_t limit_ns,
+                                    struct blocking_error *ret_error);
 
 /* The account that admin_open() has logged in with. */
 const char *admin_user(void);

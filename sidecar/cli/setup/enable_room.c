@@ -35,7 +35,9 @@ int enable_room_verify(const struct cli_options *o, const struct config *c, stru
     struct fullest_node fullest = {.user = c->user};
     char remedy[128];
 
-    if (!table_equals(used, 0, 0, "1"))
+    if (!used) /* the first lease: its six connections are not worth a login on each node */
+        read_node(admin, &fullest);
+    else if (!table_equals(used, 0, 0, "1"))
         node_visit_all(o, c, admin, read_node, &fullest);
     int r = session_require_reads(admin, "cannot count the sidecars' connections, so nothing was changed");
 

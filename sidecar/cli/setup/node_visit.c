@@ -51,39 +51,61 @@ static void describe_unseen(struct blocking *admin, const bool seen[NODES_MAX], 
     }
 }
 
+struct visitor {
+    const struct cli_options *options;
+    const struct config *config;
+    const char *cluster;
+    bool as_sidecar;
+    node_visit_fn *read;
+    void *context;
+    bool seen[NODES_MAX + 1];
+};
+
+/* False: no member of the cluster was seen there. */
+static bool visit_endpoint(struct visitor *v, const char *endpoint)
+{
+    struct blocking_error error = {0};
+    _cleanup_(blocking_closep) struct blocking *db =
+        v->as_sidecar ? session_try_login(v->config, endpoint, LIMIT_NS, &error) : NULL;
+
+    db = db ?: admin_try_endpoint(v->options, v->config, endpoint, LIMIT_NS, &error);
+    bool is_member =
+        db && blocking_facts(db)->primary && strcmp(blocking_facts(db)->cluster, v->cluster) == 0;
+    uint64_t index = is_member ? read_index(db) : NODES_MAX;
+
+    if (index < NODES_MAX && !v->seen[index])
+        v->read(db, v->context);
+    if (db && blocking_failed_read(db, &error) == BLOCKING_OK) {
+        v->seen[index] = true;
+        return index < NODES_MAX;
+    }
+    if (error.text[0])
+        fprintf(node_visit_notes(v->options), "Note: could not look at %s: %s\n", endpoint, error.text);
+    return false;
+}
+
 struct node_visit node_visit_all(const struct cli_options *o, const struct config *c, struct blocking *admin,
                                  node_visit_fn *read, void *context)
 {
+    struct visitor v = {.options = o,
+                        .config = c,
+                        .cluster = blocking_facts(admin)->cluster,
+                        .read = read,
+                        .context = context};
     struct node_visit visit = {.nodes = 1, .is_complete = true};
-    bool seen[NODES_MAX + 1] = {false};
 
     read(admin, context);
     if (!blocking_facts(admin)->galera)
         return visit;
-    seen[read_index(admin)] = seen[NODES_MAX] = true;
-    bool as_sidecar = sidecars_can_log_in(c, admin);
+    v.seen[read_index(admin)] = true;
+    v.as_sidecar = sidecars_can_log_in(c, admin);
     uint64_t left_ns = blocking_time_left_ns(admin);
 
-    for (size_t i = 0; i < c->endpoint_count; i++) {
-        if (strcmp(c->endpoints[i], blocking_endpoint(admin)) == 0)
-            continue;
-        _cleanup_(blocking_closep) struct blocking *db =
-            as_sidecar ? session_try_login(c, c->endpoints[i], LIMIT_NS) : NULL;
-        struct blocking_error error;
-
-        db = db ?: admin_try_endpoint(o, c, c->endpoints[i], LIMIT_NS);
-        bool is_member = db && blocking_facts(db)->primary &&
-                         strcmp(blocking_facts(db)->cluster, blocking_facts(admin)->cluster) == 0;
-        uint64_t index = is_member ? read_index(db) : NODES_MAX;
-
-        visit.is_complete &= index < NODES_MAX;
-        if (seen[index])
-            continue;
-        read(db, context);
-        seen[index] = blocking_failed_read(db, &error) == BLOCKING_OK;
-    }
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (strcmp(c->endpoints[i], blocking_endpoint(admin)) != 0)
+            visit.is_complete &= visit_endpoint(&v, c->endpoints[i]);
     blocking_set_timeout(admin, left_ns);
-    describe_unseen(admin, seen, &visit);
+    describe_unseen(admin, v.seen, &visit);
     visit.is_complete &= visit.unseen == 0;
     return visit;
 }

@@ -4,6 +4,8 @@
  * connection to one node. The other endpoints get the sidecars' login if that account exists, and else the
  * administrator's. Often neither works: on a new cluster, root may log in only through the local socket.
  */
+#include <stdio.h>
+
 #include "cli/cli.h"
 
 struct node_visit {
@@ -11,6 +13,12 @@ struct node_visit {
     char addresses[512];    /* of the unseen ones that announce an address */
     bool is_complete;       /* also no endpoint is down, or outside the cluster */
 };
+
+/* Where the notes about unseen nodes go. */
+static inline FILE *node_visit_notes(const struct cli_options *options)
+{
+    return options->json ? stderr : stdout;
+}
 
 /* May call blocking_query_or_null(). If that fails on another node than @admin's, the node is unseen. */
 typedef void node_visit_fn(struct blocking *db, void *context);

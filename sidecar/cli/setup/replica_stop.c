@@ -83,6 +83,6 @@ int replica_stop_at_sign(const struct cli_options *o, const struct config *c, st
                  "%s has REPLICATION SLAVE, so a node may have an asynchronous replica", account);
     if (signs.text[0])
         return stop(o, admin, signs.text);
-    print_unseen(o->json ? stderr : stdout, &visit, accounts_unseen);
+    print_unseen(node_visit_notes(o), &visit, accounts_unseen);
     return CLI_OK;
 }
