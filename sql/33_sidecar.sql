@@ -165,7 +165,7 @@ PROCEDURE galera_lease.add_event(
 BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
-    CALL galera_lease.require_access(lease_key, TRUE);
+    CALL galera_lease.require_access(COALESCE(lease_key, ''), TRUE); -- IGNORE stores NULL as ''
     START TRANSACTION;
     INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, number,
             clock_offset_ms, files_age_ms, request_origin, last_push)
