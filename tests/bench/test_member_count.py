@@ -97,8 +97,7 @@ class Claims:
         for node in self.files:
             node.query("SET GLOBAL general_log = OFF")
         statement = re.compile(
-            rf"Query\t.*UPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'"
-            r" AND epoch = \d+ AND counter = (\d+)"
+            rf"Query\t.*CALL galera_lease\.(?:renew|write)_lease\('{re.escape(self.group.lease)}', \d+, (\d+)"
         )
         log = "".join(file.read_text(errors="replace") for file in self.files.values())
         expected = [int(counter) for counter in statement.findall(log)]

@@ -7,6 +7,7 @@ import time
 
 import pytest
 from builds import COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
+from database.accounts import access_sql
 from database.claims import claim
 from database.lease_row import wait_marked
 from database.sql_session import Session
@@ -106,6 +107,7 @@ def test_renewal_against_release(lab, tmp_path):
     def measure(group):
         session = Session(lab.nodes[0])
         session("USE galera_lease", "DELETE FROM lease", "INSERT INTO lease SET name = 'cmon', ttl_ms = 6000")
+        session(access_sql("root", "cmon"))  # the release has no such table
         assert claim(session, "cmon", 1, "node1") == session("CALL galera_lease.log_less(FALSE)") == ()
         before = server_counters(lab)[1]
         assert session(*["UPDATE galera_lease.lease SET counter = counter + 1, mark = nonce"] * 100) == ()

@@ -7,7 +7,8 @@
     --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
                  then, and every rule except S1 is checked
     --quick-ttl  gives the members a quick ttl
-    --mixed      the third member runs the last release all the time
+    --mixed      the last release installs the schema, and this build migrates it. The third member runs that
+                 release all the time, and the others in some rounds
     --plan       only prints the planned faults
     --self-test  sabotages the members, to show that every check can fail
 
@@ -31,7 +32,6 @@ import plan
 from checker import Checker
 from database.lease_row import is_marked, offered_nodes, wait_renewals
 from injector import Injector
-from members import released
 from members.sidecars import BUILD
 from observers import failover
 from testbed import POLL_S, PROMOTE_S, QUICK_TTL, STOP_S, TTL_S, Testbed, new_lab
@@ -263,22 +263,15 @@ def print_plan(seed, rounds, excluded):
 
 def new_testbed(directory, lab, args):
     options = {"quick_ttl": QUICK_TTL} if args.quick_ttl else {}
-    testbed = Testbed(directory, lab, f"chaos.{lab.tag}", **options)
-    if args.mixed:
-        third = testbed.group.members[2]
-        testbed.always_released.add(third)
-        testbed.install(third, release=True)
-    return testbed
+    return Testbed(directory, lab, f"chaos.{lab.tag}", mixed=args.mixed, **options)
 
 
 def run(args):
     seed, beyond = args.seed, args.beyond
-    rounds, excluded = plan.rounds(seed, args.faults, beyond)
+    rounds, excluded = plan.rounds(seed, args.faults, beyond, args.mixed)
     print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
-    if any(fault.kind.name == "sidecar.released" for r in rounds for fault in r.faults):
-        released.tree()  # a build during a round would disturb it
     lab = new_lab()
     passed, problems, count, testbed = 0, [], 0, None
     try:
@@ -378,7 +371,7 @@ def main():
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.plan:
-        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond)
+        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond, args.mixed)
         print_plan(args.seed, rounds, excluded)
         for r in rounds:
             print(f"round {r.number}: {'; '.join(map(str, r.faults))}")

@@ -207,10 +207,11 @@ def exclusion_reason(faults):
     return next((reason for reason, applies in UNSUPPORTED_COMBINATIONS.items() if applies(faults)), None)
 
 
-def rounds(seed, count, beyond=False):
+def rounds(seed, count, beyond=False, mixed=False):
     """
     Returns rounds with at least @count faults, and how often each reason excluded a fault. A larger count
     only appends rounds. With @beyond, each round has a fault in which a controller outlives its lease.
+    Only with @mixed does a member change to the last release, which cannot use a new installation.
     """
     rng = random.Random(seed)
     planned, excluded, total = [], {}, 0
@@ -224,7 +225,7 @@ def rounds(seed, count, beyond=False):
             new = _draw(rng, DURING_STALL if stall else KINDS)
             if stall:
                 new = replace(new, after_s=rng.uniform(0, stall.lasts_s))
-            if not _is_compatible(faults, new):
+            if not _is_compatible(faults, new) or (new.kind.name == "sidecar.released" and not mixed):
                 continue
             reason = exclusion_reason([*faults, new])
             if reason:

@@ -6,6 +6,7 @@ import pymysql
 from cluster.lab import Lab
 from commit_order import CommitOrder
 from members import released
+from members.mixed_versions import install_release
 from members.sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TTL_DIVISORS, Group, wait_for
 from observers.observer import Observer
 
@@ -34,7 +35,8 @@ exec {dir}/hooks/process
 
 
 class Testbed:
-    def __init__(self, directory, lab, lease, options="", **sidecar_options):
+    def __init__(self, directory, lab, lease, options="", mixed=False, **sidecar_options):
+        """MIXED: the last release installs the schema, and the third member runs it all the time."""
         self.dir = directory
         self.lab = lab
         directory.mkdir(parents=True)
@@ -54,6 +56,11 @@ class Testbed:
             )
         self.quick_ttl = sidecar_options.get("quick_ttl")
         self.always_released = set()  # the members that never run this build
+        if mixed:
+            third = self.group.members[2]
+            self.always_released.add(third)
+            self.install(third, release=True)
+            install_release(third)
         self.group.init()
         self.commit_order = CommitOrder(lease)
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO job_writer@localhost")

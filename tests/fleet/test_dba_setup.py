@@ -94,4 +94,4 @@ def test_enable_checks_privileges_and_replicas_before_its_first_change(unconfigu
         unconfigured_hosts.wait_settled()
     finally:
         sql(first, "DROP USER installer@localhost, repl")
-        unconfigured_hosts.reinstall()  # root must own the roles again
+        unconfigured_hosts.reinstall()

@@ -9,6 +9,7 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND, ER
 
+from database.accounts import let_root_serve
 from database.claims import claim
 from database.installed_schema import drop_schema, form_of
 from database.sql_session import Session
@@ -44,4 +45,5 @@ def test_init_drops_a_broken_trigger_on_all_nodes(group, lab):
     break_cached_trigger(lab.nodes[1], group.lease)
     run_init(member)
     assert [form_of(node) for node in lab.nodes] == ["plain"] * 3
+    let_root_serve(lab.nodes[1], group.lease)
     assert claim(Session(lab.nodes[1]), group.lease, 1, "m2") == ()

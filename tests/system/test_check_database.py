@@ -60,19 +60,19 @@ WRONG_SETTINGS = [
             "read_only = 0",
         ),
         (
-            "GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
-            "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar",
+            "GRANT UPDATE ON galera_lease.epoch TO sidecar@'%'",
+            "REVOKE UPDATE ON galera_lease.epoch FROM sidecar@'%'",
             "WARN",
             "rights",
             "rights on epoch",
             "REVOKE",
         ),
         (
-            "REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
-            "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
+            "REVOKE EXECUTE ON galera_lease.* FROM sidecar@'%'",
+            "GRANT EXECUTE ON galera_lease.* TO sidecar@'%'",
             "FAIL",
             "rights",
-            "EXECUTE on hold",
+            "EXECUTE",
             "init",
         ),
     ],
@@ -306,8 +306,7 @@ def test_check_reports_dropped_schema_objects(group, lab):
         ),
         ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
         ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
-        ("DROP PROCEDURE galera_lease.hold", "rights", "EXECUTE on hold"),
-        ("DROP ROLE galera_lease_sidecar", "schema", ""),
+        ("DROP PROCEDURE galera_lease.hold", "schema", "1 part(s) are missing: PROCEDURE hold"),
     ):
         assert not CheckReport(member).has_finding("FAIL", topic, text), drop
         lab.nodes[0].query(drop)

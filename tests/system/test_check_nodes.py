@@ -31,10 +31,6 @@ def member(group):
     for node in group.lab.nodes:
         member.cli("init", "--socket", str(node.socket))
     member.node.query("DROP USER IF EXISTS by_node, by_node@localhost")
-    # A node that drops the role also takes it from the accounts of other tests.
-    holders = "SELECT user, host FROM mysql.roles_mapping WHERE role = 'galera_lease_sidecar' AND host != ''"
-    for account in member.node.query(holders):
-        member.node.query("GRANT galera_lease_sidecar TO %s@%s", account)
 
 
 def only_on(node, sql):
@@ -61,19 +57,10 @@ def damage(name, sql, text, marks=pytest.mark.slice):
             f"CREATE OR REPLACE DEFINER = {OWNER} PROCEDURE galera_lease.guard_row(a TEXT, b INT) DO 0",
             "PROCEDURE guard_row",
         ),
-        damage(
-            "claim_grant",
-            "REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar",
-            "EXECUTE on write_lease",
-        ),
-        damage(
-            "other_grant",
-            "REVOKE EXECUTE ON PROCEDURE galera_lease.failback FROM galera_lease_sidecar",
-            "galera_lease.failback",
-        ),
+        damage("execute", "REVOKE EXECUTE ON galera_lease.* FROM by_node@localhost", "EXECUTE"),
         damage("owner_grant", f"REVOKE INSERT ON galera_lease.* FROM {OWNER}", f"grants of USER {OWNER}"),
         damage("owner", f"DROP USER {OWNER}", "(error 1449)"),
-        damage("role", "DROP ROLE galera_lease_sidecar", "the account may not see it"),
+        damage("grant", "REVOKE ALL ON galera_lease.* FROM by_node@localhost", "the account may not see it"),
     ],
 )
 def test_damage_on_one_node(member, lab, sql, text):

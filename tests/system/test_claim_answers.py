@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from database.accounts import access_sql
 from database.claims import call_sql, version_sql
 from database.sql_session import DEADLOCK, Session
 from faults.db_faults import applier_held, create_lock_target, global_variable, input_dropped
@@ -48,6 +49,7 @@ class Claim:
         setup = (
             "SET wsrep_retry_autocommit = 0",
             f"CALL galera_lease.add_lease('{name}', 6000)",
+            access_sql("root", name),
             call_sql(name, (0, 0, b""), 1, "m1", b"old"),
             f"UPDATE galera_lease.lease SET retired_at = NOW(), retired_by = 'm1', reviving = TRUE "
             f"WHERE name = '{name}'",

@@ -6,6 +6,7 @@ import subprocess
 import pymysql
 import pytest
 
+from database.accounts import let_root_serve
 from database.ddl_load import our_tables
 from database.installed_schema import drop_schema
 from database.procedure_calls import CALLS
@@ -86,6 +87,7 @@ def test_no_procedure_is_parsed_again_after_ddl(node):
 @pytest.mark.ci
 def test_procedures_work_in_a_kept_session_after_mariadb_check(node):
     session = Session(node)
+    let_root_serve(node, "a")
     prune = "CALL galera_lease.prune_requests('a', 1)"
     optimize = "mariadb-check", "--no-defaults", f"--socket={node.socket}", "--optimize", "--all-databases"
     for _ in range(2):

@@ -18,7 +18,7 @@ from database.installed_schema import drop_schema
 from database.sql_session import Session
 from faults.db_faults import global_variable
 from faults.write_stall import Alter, Ddl, FlowControl
-from members.member_steps import run_init, run_verb, start_follower, start_leader
+from members.member_steps import run_verb, start_follower, start_leader
 from members.sidecars import wait_for
 from members.synced import add_member, head, mark_as_seed, sync_option, wait_state, write
 from programs.background import repeated
@@ -60,7 +60,7 @@ def start_members(group):
         member.write_config()
     write(leader, "etc/a.cnf", "a=1\n")
     mark_as_seed(leader)
-    run_init(leader)
+    group.init()
     start_leader(leader)
     wait_state(leader, "stored")
     for member in followers:

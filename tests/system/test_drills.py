@@ -10,14 +10,14 @@ import pytest
 
 from cluster.certificates import Authority
 from cluster.lab import NO_UUID
+from database.accounts import add_account
 from database.installed_schema import drop_schema
 from database.lease_row import alarms, wait_marked, wait_renewals
 from faults import write_stall
 from faults.db_faults import update_trigger
 from faults.disks import reset_host
-from members import released
 from members.member_steps import hook_script, reload, start_follower
-from members.mixed_versions import use_release, use_this_build
+from members.mixed_versions import install_release, use_release, use_this_build
 from members.sidecars import HOOK_DIR, Raw, wait_for
 from members.stall_steps import assert_undisturbed
 from observers import failover
@@ -143,13 +143,7 @@ def test_move_the_controller(site):
 @drill()
 def test_operator_moves_the_controller(site):
     leader, second, third = site.start()
-    account = "alice@localhost"
-    for sql in (
-        f"CREATE OR REPLACE USER {account} IDENTIFIED BY 'secret'",
-        f"GRANT galera_lease_operator TO {account}",
-        f"SET DEFAULT ROLE galera_lease_operator FOR {account}",
-    ):
-        leader.node.query(sql)
+    add_account(leader.node, "operator", "alice")
     site.wait_electable(second)
     call = f"CALL galera_lease.switchover('{site.group.lease}', '{second.name}', 'new kernel')"
     subprocess.run(
@@ -159,7 +153,7 @@ def test_operator_moves_the_controller(site):
     third.config = third.dir / "alice.conf"
     third.config.write_text((third.dir / "config").read_text().replace('"sidecar"', '"alice"'))
     site.switch_to(third)
-    leader.node.query(f"DROP USER {account}")
+    leader.node.query("DROP USER alice@localhost")
     site.cut_leader_off()
 
 
@@ -267,11 +261,8 @@ def test_host_dies_during_a_hold(site, remedy):
 @drill()
 def test_upgrade_the_servers(site):
     """init upgrades a released schema, and the nodes restart one at a time. They keep their version here."""
-    drop_schema(site.lab.nodes[0])
     first = site.members[0]
-    first.write_config()
-    program = released.program()
-    subprocess.run([program, "init", "--config", first.config, "--socket", first.node.socket], check=True)
+    install_release(first)
     site.group.start()
     site.settle()
     assert "schema: " in site.init(first).stdout
@@ -284,7 +275,8 @@ def test_upgrade_the_servers(site):
 
 @drill()
 def test_downgrade(site):
-    """The last release reads the state files of this build."""
+    """The last release reads the state files of this build, and works on a schema that it has installed."""
+    install_release(site.members[0])
     for member in site.members:
         use_this_build(member)
     leader, second, third = site.start()
@@ -431,7 +423,7 @@ def test_restore(site, options):
 
 @drill()
 def test_restore_into_a_new_cluster(site):
-    """The new cluster has another uuid, and neither the schema nor its owner and roles."""
+    """The new cluster has another uuid, and neither the schema nor its owner and grants."""
     leader, *followers = site.start()
     dump = site.sql_client("mariadb-dump", "--single-transaction", "--routines", "-B", "galera_lease")
     for member in (*followers, leader):

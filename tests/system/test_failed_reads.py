@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from database.accounts import GRANTS
 from faults.failing_reads import KILLED, TURNS_MAX, Result, sweep_files, sweep_statements
 from members import own_etc, synced
 from members.check_report import settled_report, use_sockets
@@ -109,7 +110,7 @@ def foreign_account(s):
 
 
 def narrow_account(s):
-    with_account(s, "10.%", "GRANT galera_lease_sidecar TO probed@'10.%'")
+    with_account(s, "10.%", f"GRANT {GRANTS['sidecar']} TO probed@'10.%'")
     use_tcp(s)
     s.reset = lambda: s.sql("ALTER USER probed@'10.%' IDENTIFIED BY 'its own'")
 

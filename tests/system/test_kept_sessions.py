@@ -19,7 +19,7 @@ pytestmark = pytest.mark.ci
 
 QUERY = re.compile(rb"^(?:\d{6} +[\d:]+)?\t+ *(\d+) Query\t(.*)", re.M)
 KINDS = "lease", "background", "files", "verb", "rehearsal"
-PRUNE = "BEGIN NOT ATOMIC CALL galera_lease.prune_requests('none', 90); END"
+PRUNE = "BEGIN NOT ATOMIC CALL galera_lease.prune_requests('{}', 90); END"
 
 
 @pytest.fixture
@@ -97,7 +97,7 @@ def test_causal_read_waits_on_a_paused_node_after_calls(group, lab, member, gene
     connections = {kind: Connection(kind, node) for kind in KINDS}
     for kind, connection in connections.items():
         request.addfinalizer(connection.close)
-        for sql in (rehearsal_sql(group.lease), PRUNE) * 2:
+        for sql in (rehearsal_sql(group.lease), PRUNE.format(group.lease)) * 2:
             connection.send(sql)
             assert connection.answer() == "0", kind
     assert [len(calls) for calls in calls_by_connection(general_log)] == [4] * len(KINDS)

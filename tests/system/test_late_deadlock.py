@@ -84,7 +84,6 @@ def test_verb_does_not_claim_that_nothing_was_changed(group, verb, errors, exit_
         f"SET @error = COALESCE(ELT(@calls, {', '.join(map(str, errors))}), {errors[-1]}); "
         "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = @error; END"
     )
-    member.node.query(f"GRANT EXECUTE ON PROCEDURE galera_lease.{procedure} TO galera_lease_operator")
     try:
         done = member.cli(verb, *flags)
     finally:

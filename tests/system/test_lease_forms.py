@@ -7,6 +7,7 @@ import pytest
 from database.claims import call_sql, claim, rehearsal_sql
 from database.installed_schema import form_of
 from database.sql_session import SIGNAL, Session
+from faults.takeover_faults import DROP_CLAIM
 from members.check_report import CheckReport
 from members.init_site import FREE, update_sql
 from members.sidecars import wait_for
@@ -62,10 +63,10 @@ def test_edits_are_reported_and_open_no_epoch(site):
 
 @pytest.mark.any_server
 @pytest.mark.slice
-def test_missing_privilege_for_claims_is_named(site, group):
+def test_missing_procedure_for_claims_is_named(site, group):
     """The sidecar's heartbeats succeed, and must not hide why its claims fail."""
     site.init()
-    site.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+    site.node.query(DROP_CLAIM)
     site.member.start()
 
     def names_it():

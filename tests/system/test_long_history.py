@@ -4,6 +4,7 @@ import time
 
 import pytest
 from cluster.extra_servers import run_ok
+from database.accounts import let_root_serve
 from database.long_history import insert_starts
 from members.member_http import HTTP_PORT, wait_dashboard
 from members.sidecars import wait_for
@@ -41,6 +42,7 @@ def rows_read(server):
 @pytest.mark.slice
 def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     server, member = initialized_cluster
+    let_root_serve(server, group.lease)
     fill_history(server, group.lease)
     member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
     member.start()

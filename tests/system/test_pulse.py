@@ -72,7 +72,7 @@ def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
 
 
 @pytest.mark.slice
-@pytest.mark.parametrize("damage", ["DROP TABLE {}", "REVOKE INSERT ON {} FROM galera_lease_sidecar"])
+@pytest.mark.parametrize("damage", ["DROP TABLE {}", "DROP PROCEDURE galera_lease.pulse"])
 def test_init_repairs_the_pulse_table(running_group, damage):
     wait_marked(running_group)
     running_group.lab.nodes[0].query(damage.format(f"galera_lease.{pulse_table(running_group)}"))
@@ -87,17 +87,21 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(running_group):
     root, leader = running_group.lab.nodes[0], running_group.leader()
     other, successor = (m for m in running_group.members if m is not leader)
     wait_marked(running_group)
-    root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
+    root.query("CREATE OR REPLACE USER by_table@'%' IDENTIFIED BY 'secret'")
     for name in "lease lease_and_epoch member member_detail request event schema_version schema_code".split():
-        root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
-    root.query("GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO no_role@'%'")
+        root.query(f"GRANT SELECT ON galera_lease.{name} TO by_table@'%'")
+    root.query("GRANT SELECT ON galera_lease.epoch TO by_table@'%'")  # for the view lease_and_epoch
+    root.query("GRANT EXECUTE ON galera_lease.* TO by_table@'%'")
+    root.query("INSERT INTO galera_lease.lease_access VALUES ('by_table', %s)", running_group.lease)
     other.terminate()
     successor.terminate()
-    successor.options["user"] = "no_role"
+    successor.options["user"] = "by_table"
     successor.start()
     wait_for("no mark", lambda: not is_marked(running_group), 10)
     leader.kill()
     assert running_group.wait_leader(20, other_than=leader) is successor
+    running_group.end()
+    root.query("DROP USER by_table@'%'")
 
 
 @pytest.mark.slice

@@ -14,7 +14,7 @@ from faults import write_stall
 from faults.takeover_faults import findings, firewall
 from members.check_report import CheckReport
 from members.member_steps import start_follower, start_leader
-from members.mixed_versions import use_release
+from members.mixed_versions import install_release, use_release
 from members.quick_steps import seconds_to_next_start, wait_quick
 from members.sidecars import wait_for
 from members.stall_steps import assert_undisturbed, start_members
@@ -168,16 +168,8 @@ def test_member_without_a_majority_uses_the_ttl(group, who, options, cause):
 
 
 @pytest.mark.slice
-@pytest.mark.parametrize(
-    "damage",
-    [
-        "ALTER TABLE galera_lease.lease DROP COLUMN quick_offer",
-        "REVOKE UPDATE (quick_offer) ON galera_lease.lease FROM galera_lease_sidecar",
-    ],
-    ids=["column", "grant"],
-)
-def test_schema_that_stores_no_offer_means_the_ttl_until_init(group, leader, damage):
-    leader.node.query_retry(damage)
+def test_schema_that_stores_no_offer_means_the_ttl_until_init(group, leader):
+    leader.node.query_retry("ALTER TABLE galera_lease.lease DROP COLUMN quick_offer")
     try:
         wait_cause(leader, "the schema lacks a column or a privilege", leader)
         assert group.observer.watched and len(spans(group)) == 1
@@ -209,7 +201,7 @@ def test_only_a_quick_ttl_adds_the_column_for_offers(group):
     leader.options["quick_ttl"] = "2s"
     leader.write_config()
     printed = leader.cli("init", "--print-sql").stdout
-    assert "ADD COLUMN IF NOT EXISTS quick_offer" in printed and "GRANT UPDATE (quick_offer)" in printed
+    assert "ADD COLUMN IF NOT EXISTS quick_offer" in printed
     init = "init", "--socket", str(leader.node.socket)
     assert "added COLUMN lease.quick_offer" in leader.cli(*init).stdout and leader.node.query(column)
     assert "quick_offer" not in leader.cli(*init).stdout
@@ -234,6 +226,7 @@ def test_leader_that_renews_slowly_is_not_taken_for_lost(group):
 def test_released_members_keep_the_ttl(group):
     """Neither as a challenger nor as a holder does a member without the option use an offer."""
     new, old = group.add(1, **TIMES), group.add(2, ttl=TIMES["ttl"])
+    install_release(old)
     group.init()
     start_leader(new)
     use_release(old)
@@ -246,8 +239,13 @@ def test_released_members_keep_the_ttl(group):
 
 
 @pytest.mark.slice
-def test_released_sidecar_resumes_a_lease_with_an_offer(group, leader):
+def test_released_sidecar_resumes_a_lease_with_an_offer(group):
     """It leaves the offer in the row, and keeps only the ttl."""
+    for index in 1, 2, 3:
+        group.add(index, **TIMES)
+    install_release(group.members[0])
+    leader = start_members(group)
+    wait_quick(group)
     del leader.options["quick_ttl"]
     use_release(leader)
     leader.kill()

@@ -34,13 +34,7 @@ NAMED = {
         "max_user_connections",
     ),
     "connections-of-the-server": (on_each_node(faults.full_server), "Too many connections"),
-    "no-default-role": (
-        statement(
-            "SET DEFAULT ROLE NONE FOR {account}", "SET DEFAULT ROLE galera_lease_sidecar FOR {account}"
-        ),
-        "denied",
-    ),
-    "revoked-claim": (faults.revoked_claim, "write_lease"),
+    "lost-claim": (faults.lost_claim, "write_lease"),
     "revoked-from-the-owner": (
         statement("REVOKE DELETE ON galera_lease.* FROM galera_lease_owner@localhost"),
         "DELETE command denied",
@@ -157,9 +151,9 @@ def test_changed_password_blocks_no_account(running_group):
 
 
 @pytest.mark.slice
-def test_stop_right_after_a_lost_grant(two_member_group):
+def test_stop_right_after_a_lost_routine(two_member_group):
     leader = two_member_group.leader()
-    leader.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+    leader.node.query(faults.DROP_CLAIM)
     with faults.then(two_member_group.init):
         done = leader.cli("stop", "--reason", "no rehearsal has failed yet", "--timeout", "20s")
         assert done.returncode == 0 and "the controller is stopped" in done.stdout, done
@@ -254,7 +248,7 @@ def test_no_planned_move_without_a_successor(two_member_group):
     group = two_member_group
     leader = group.leader()
     (follower,) = [m for m in group.members if m is not leader]
-    leader.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+    leader.node.query(faults.DROP_CLAIM)
     with faults.then(group.init):
         rehearse_until_unready(leader, follower)
         for verb in (

@@ -7,9 +7,8 @@ import subprocess
 
 import pytest
 
-from database.installed_schema import drop_schema
 from members import released
-from members.mixed_versions import PREFIX, installed, use_release
+from members.mixed_versions import PREFIX, install_release, installed, use_release
 from members.sidecars import BINARY, wait_for
 from observers.observer import spans, wait_stopped, wait_watched
 
@@ -23,10 +22,10 @@ def wait_start(group, count):
 
 
 def add_released(group, **options):
-    """With a copy of its programs, and no schema."""
+    """With a copy of its programs, and its schema."""
     member = group.add(1, restarts=3, ttl="10s", **options)
-    drop_schema(member.node)
     use_release(member)
+    install_release(member)
     libexec = shutil.copytree(released.tree() / PREFIX, member.dir / "libexec")
     member.options["libexec_dir"] = str(libexec)
     member.hook = dict.fromkeys(member.hook, str(libexec / "hooks/process"))

@@ -80,6 +80,7 @@ def test_release_works_on_the_new_schema(group, mixed_members):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader. Its
     init brings back the retired objects, and changes none of ours."""
     old, new = mixed_members
+    run_init(old)
     run_init(new)
     start_leader(new)
     start_follower(old)

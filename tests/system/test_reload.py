@@ -7,6 +7,7 @@ import signal
 
 import pytest
 
+from database.accounts import SIDECAR_THREADS
 from database.lease_row import wait_marked, wait_renewals
 from faults import write_stall
 from members.member_http import HTTP_PORT, fetch, status_code
@@ -75,7 +76,7 @@ def test_leader_leaves_a_removed_endpoint(leader, lab):
     own, second, third = listed_endpoints(leader)
     assert set_endpoints(leader, third, second) == []
     assert listed_endpoints(leader) == [third, second]
-    sql = "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'sidecar'"
+    sql = f"SELECT COUNT(*) FROM information_schema.processlist WHERE {SIDECAR_THREADS}"
     wait_for("the end of its connections", lambda: leader.node.query(sql) == ((0,),), 5)
     wait_for("the loss of the protection", lambda: leader.status()["stall_protection"] == "needs-nodes", 5)
     assert set_endpoints(leader, own, second, third) == []
@@ -114,7 +115,7 @@ def test_write_on_a_removed_endpoint_ends_at_once(leader, lab):
     _, second, third = listed_endpoints(leader)
     with leader.node.connect() as locker:
         locker.cursor().execute("FLUSH TABLES WITH READ LOCK")
-        sql = "SELECT 1 FROM information_schema.processlist WHERE user = 'sidecar' AND info LIKE '%.lease %'"
+        sql = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE galera_lease.lease %'"
         wait_for("a renewal that waits", lambda: leader.node.query(sql + " AND time_ms > 50"), 5)
         assert set_endpoints(leader, second, third) == []
     wait_renewals(leader.group)

@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from database.accounts import add_account
 from database.claims import claim
 from database.sql_session import execute, login
 from faults.db_faults import DDL_COUNT, LatencyProbe
@@ -22,17 +23,8 @@ DAMAGE = {
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
     "DROP VIEW galera_lease.lease_and_epoch": "added VIEW lease_and_epoch",
     "DROP PROCEDURE galera_lease.move_epoch": "added PROCEDURE move_epoch",
-    "DROP PROCEDURE galera_lease.hold": (
-        "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator"
-    ),
-    "DROP ROLE galera_lease_sidecar": "added ROLE galera_lease_sidecar",
+    "DROP PROCEDURE galera_lease.hold": "added PROCEDURE hold",
     "DROP USER galera_lease_owner@localhost": "added USER galera_lease_owner@localhost",
-    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": (
-        "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar"
-    ),
-    "REVOKE galera_lease_reader FROM galera_lease_operator": (
-        "granted galera_lease_reader TO galera_lease_operator"
-    ),
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
 }
@@ -60,7 +52,7 @@ def test_init_repairs_damaged_objects(initialized_member, group, lab):
     for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
-        assert repair in repairs and len(repairs) <= 28, (damage, repairs)  # a role and its grants
+        assert repair in repairs and len(repairs) <= 7, (damage, repairs)  # the owner and its grants
         before = execute(root, DDL_COUNT)
         assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
@@ -295,9 +287,7 @@ def test_forget_refuses_member_with_higher_epoch(initialized_member, group, lab)
         "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
         f"role) VALUES ('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')",
     )
-    execute(root, "CREATE OR REPLACE USER alice@localhost IDENTIFIED BY 'secret'")
-    execute(root, "GRANT galera_lease_operator TO alice@localhost")
-    execute(root, "SET DEFAULT ROLE galera_lease_operator FOR alice@localhost")
+    add_account(lab.nodes[0], "operator", "alice")
     alice = login(lab.nodes[0], "alice")
     call = f"CALL galera_lease.forget_member('{group.lease}', 'm7', 'gone')"
     assert execute(alice, call) == 1644

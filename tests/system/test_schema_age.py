@@ -11,7 +11,7 @@ from database.sql_session import Session
 from members import synced
 from members.check_report import FAIL, OK, CheckReport, use_sockets
 from members.member_steps import run_init, run_verb, start_follower, start_leader
-from members.mixed_versions import use_release, use_this_build
+from members.mixed_versions import install_release, use_release, use_this_build
 from members.sidecars import wait_for, wait_value
 
 pytestmark = pytest.mark.ci
@@ -166,9 +166,10 @@ def test_member_with_synced_files_joins_after_init(group):
 
 
 def test_unreadable_revision_is_no_old_schema(group):
+    """Only the roles of the release can lack single grants."""
     member = group.add(1)
     use_sockets(member)
-    group.init()
+    install_release(member)
     member.node.query("REVOKE SELECT ON galera_lease.schema_code FROM galera_lease_reader")
     start_leader(member)
     run_verb(member, "list")
@@ -178,7 +179,7 @@ def test_unreadable_revision_is_no_old_schema(group):
 
 def test_member_names_the_grant_that_it_lacks(group):
     member = group.add(1)
-    group.init()
+    install_release(member)
     for role in "reader", "sidecar":
         member.node.query(f"REVOKE SELECT ON galera_lease.member_detail FROM galera_lease_{role}")
     member.start()

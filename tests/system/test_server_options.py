@@ -77,10 +77,6 @@ def test_lease_works_with_server_options(start_cluster, group, name):
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
 
 
-RENEWAL_PRIVILEGE = (
-    "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, "
-    "acquired_at, renewed_at) ON galera_lease.lease"
-)
 INIT = "init"
 # The damage, its undo, the reported reason, and the advice.
 CAUSES = {
@@ -116,13 +112,14 @@ CAUSES = {
         "wsrep_reject_queries = NONE",
     ),
     "right": (
-        f"REVOKE {RENEWAL_PRIVILEGE} FROM galera_lease_sidecar",
+        "REVOKE EXECUTE ON galera_lease.* FROM sidecar@localhost",
         INIT,
-        "UPDATE command denied",
+        "execute command denied",
         "galera-lease init",
     ),
-    "role": (
-        "REVOKE galera_lease_sidecar FROM sidecar@localhost",
+    "access": ("DELETE FROM galera_lease.lease_access", INIT, "does not serve", "galera-lease init"),
+    "grant": (
+        "REVOKE ALL ON galera_lease.* FROM sidecar@localhost",
         INIT,
         "SELECT command denied",
         "galera-lease init",
@@ -164,11 +161,7 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     for name, (damage, undo, reason, action) in CAUSES.items():
         server.query(damage)
         if name == "updates":  # use up the only allowed update
-            server.query(
-                "UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''",
-                user="sidecar",
-                password=PASSWORD,
-            )
+            server.query("CALL galera_lease.write_nothing()", user="sidecar", password=PASSWORD)
         member.start()
         try:
             assert_same_cause(member, reason, action)

@@ -7,6 +7,7 @@ import time
 import pymysql
 import pytest
 
+from database.accounts import SIDECAR_THREADS
 from faults import write_stall
 from faults.db_faults import global_variable
 from members.sidecars import wait_for
@@ -69,14 +70,23 @@ def connection_ids(lab, condition="TRUE"):
         (node.name, number)
         for node in lab.nodes
         for (number,) in node.query(
-            f"SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND {condition}"
+            f"SELECT id FROM information_schema.processlist WHERE {SIDECAR_THREADS} AND {condition}"
         )
     }
 
 
 def logins(lab):
-    """Only our sessions begin with a CALL."""
-    return sum(node.counter("Com_call_procedure") for node in lab.nodes)
+    """Of the sidecar, while userstat is on."""
+    sql = "SELECT total_connections FROM information_schema.user_statistics WHERE user = 'sidecar'"
+    return sum(count for node in lab.nodes for (count,) in node.query(sql))
+
+
+@pytest.fixture
+def userstat(lab):
+    with contextlib.ExitStack() as stack:
+        for node in lab.nodes:
+            stack.enter_context(global_variable(node, "userstat", 1))
+        yield
 
 
 @contextlib.contextmanager
@@ -133,11 +143,12 @@ def test_verbs_leave_one_thread_in_stall(group, lab):
 
 @pytest.mark.slice
 @pytest.mark.parametrize("layout", ["socket", "twice"])
-def test_connections_stay_open_in_stall(group, lab, layout):
+def test_connections_stay_open_in_stall(group, lab, userstat, layout):
     member = start_leader_with_hold(group, endpoints_of(lab, layout))
     with write_stall.Ddl(lab, 14) as stall:
         time.sleep(8)
         before = logins(lab)
+        assert before > 0
         time.sleep(stall.left_s() - 1)
         new_logins = logins(lab) - before
         print(new_logins, "logins")

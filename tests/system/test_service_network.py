@@ -7,7 +7,7 @@ import pytest
 
 from cluster.lab import sh
 from cluster.service_network import V4, V6, ip, lifetimes, present
-from faults.takeover_faults import apply
+from faults.takeover_faults import apply, create_account
 from members.member_steps import reload, start_follower, start_leader
 from members.sidecars import wait_for
 from members.stall_steps import assert_undisturbed, start_members
@@ -53,10 +53,8 @@ def test_dead_uplink_moves_the_address_to_an_answered_member(group, network, fam
 def test_dead_uplink_prefers_a_member_that_can_claim(group, network):
     first, second, third = group.add(1), group.add(2, user="locked", priority=200), group.add(3)
     group.init()
-    apply(second, "CREATE USER {account} IDENTIFIED BY 'secret'")
+    create_account(second)
     try:
-        apply(second, "GRANT galera_lease_sidecar TO {account}")
-        apply(second, "SET DEFAULT ROLE galera_lease_sidecar FOR {account}")
         for member in group.members:
             member.options |= {"floating_ip": f"{V4}/24", "neighbours": "10.9.7.250"}
             (start_leader if member is first else start_follower)(member)

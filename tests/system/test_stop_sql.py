@@ -2,7 +2,7 @@
 
 import pytest
 
-from database.claims import claim
+from database.claims import claim, release
 from database.sql_session import SIGNAL, execute, login, signal_text
 
 pytestmark = [pytest.mark.ci, pytest.mark.any_server]
@@ -27,8 +27,7 @@ class SidecarView:
     def write(self, kind):
         epoch, nonce, holder = self.row("epoch, nonce, holder")
         if kind == "release":
-            changes = "counter = counter + 1, nonce = '', state = 'free'"
-            got = execute(self.db, f"UPDATE galera_lease.lease SET {changes} WHERE name = '{self.name}'")
+            got = release(self.db, self.name)
         else:
             epoch += kind not in ("renew", "resume")
             nonce = nonce if kind in ("renew", "bump") else None

@@ -169,10 +169,10 @@ def test_check_knows_what_sync_needs_of_the_database(group):
     ((packet,),) = node.query("SELECT @@global.max_allowed_packet")
     try:
         node.query("SET GLOBAL max_allowed_packet = 524288")
-        node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.files_write FROM galera_lease_sidecar")
+        node.query("DROP PROCEDURE galera_lease.files_write")
         node.query("DROP VIEW galera_lease.files")
         report = assert_finding(only, "FAIL", "sync", "max_allowed_packet is 524288", where=str(node.socket))
-        assert report.has_finding("FAIL", "rights", "EXECUTE on files_write")
+        assert report.has_finding("FAIL", "schema", "PROCEDURE files_write")
         assert report.has_finding("FAIL", "schema", "VIEW files")
     finally:
         node.query(f"SET GLOBAL max_allowed_packet = {packet}")

@@ -17,7 +17,7 @@ def chunk_id(number):
 
 
 class Store:
-    """Calls files_write with the role of a sidecar."""
+    """Calls files_write with a sidecars' account."""
 
     def __init__(self, group):
         self.lease, self.root = group.lease, group.root

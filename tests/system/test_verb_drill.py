@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from database.accounts import SIDECAR_THREADS
 from database.lease_row import wait_marked
 from faults import write_stall
 from members.drill_steps import add, assert_refused, breakable, requests, route, run, start
@@ -245,7 +246,7 @@ def test_stall_and_lost_connection_blame_no_host(group, lab, begin_drill):
     first, _ = add(group, 2)
     start(group)
     wait_marked(group)
-    sessions = "SELECT id FROM information_schema.processlist WHERE user = 'sidecar'"
+    sessions = f"SELECT id FROM information_schema.processlist WHERE {SIDECAR_THREADS}"
     before = set(first.node.query(sessions))
     drill = begin_drill().wait_line("m2: watching")
     for (session,) in set(first.node.query(sessions)) - before:

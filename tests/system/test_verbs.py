@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from database.accounts import add_account
 from database.sql_leases import APP_SCHEMA
 from faults.db_faults import applier_held, long_receive_queue
 from members.member_steps import hook_script
@@ -114,7 +115,7 @@ def test_every_verb_answers_in_json(running_group):
     running_group.wait_leader(15, other_than=follower)
 
 
-@pytest.mark.mariadb_only("the syntax of roles")
+@pytest.mark.mariadb_only("several nodes")
 def test_refusals_advise_what_a_shell_user_can_do(running_group):
     leader = running_group.leader()
     stderr = leader.cli("switchover", "--to", "h9").stderr
@@ -122,9 +123,8 @@ def test_refusals_advise_what_a_shell_user_can_do(running_group):
 
     reader = running_group.add(1, directory="reader", user="clerk")
     reader.write_config()
-    leader.node.query("GRANT galera_lease_reader TO clerk IDENTIFIED BY 'secret'")
+    add_account(leader.node, "reader", "clerk", host="%")
     try:
-        leader.node.query("SET DEFAULT ROLE galera_lease_reader FOR clerk")
         reader.node.causal("SELECT COUNT(*) FROM galera_lease.lease")
         for verb in ("switchover",), ("stop", "--reason", "test"):
             assert "do: use an account with the role galera_lease_operator" in reader.cli(*verb).stderr

@@ -65,10 +65,14 @@ def catalog(root, columns, table, condition="TRUE"):
 
 
 def public_views(root):
-    return [name for (name,) in catalog(root, "table_name", "views", "security_type = 'DEFINER'")]
+    """Those on which the release has granted SELECT."""
+    granted = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", released.source("sql/80_roles.sql"))
+    return [name for (name,) in catalog(root, "table_name", "views") if name in granted]
 
 
 def test_no_view_needs_a_function_or_a_definer(root):
+    """A grant on a public view makes it DEFINER, so no view may read such a one."""
+    assert {kind for (kind,) in catalog(root, "security_type", "views")} == {"INVOKER"}
     names = [f"`{name}`(" for (name,) in catalog(root, "routine_name", "routines")]
     names += [f"`galera_lease`.`{name}`" for name in public_views(root)]
     views = catalog(root, "table_name, view_definition", "views", "view_definition <> ''")
@@ -87,15 +91,20 @@ def test_routines_read_views_only_by_text(root):
 
 
 def test_select_on_one_view_is_enough(root, group, lab):
-    """The server has refused the second run of a prepared statement on a view with a correlated subquery."""
+    """After an init. The server has refused the second run of a prepared statement on a view with a
+    correlated subquery."""
+    for view in public_views(root):
+        assert root(f"CREATE OR REPLACE USER of_{view}", f"GRANT SELECT ON {view} TO of_{view}") == ()
+    group.init()
     for view in public_views(root):
         key = "name" if view == "lease_and_epoch" else "lease"
         sql = f"SELECT * FROM galera_lease.{view} WHERE {key} IN ('{group.lease}', '{group.lease}.')"
-        assert root("CREATE OR REPLACE USER graphs", f"GRANT SELECT ON {view} TO graphs") == ()
-        reader = Session(lab.nodes[0], "graphs")
+        reader = Session(lab.nodes[0], f"of_{view}")
         rows = reader(sql, f'PREPARE q FROM "{sql}"', "EXECUTE q", "EXECUTE q")
         assert isinstance(rows, tuple) and (view == "write_stalls" or len(rows) == len(root(sql)) > 0), view
-    root("DROP USER graphs")
+        root(f"DROP USER of_{view}")
+    group.init()
+    assert {kind for (kind,) in catalog(root, "security_type", "views")} == {"INVOKER"}
 
 
 def test_filters_work_in_every_session(root):
@@ -211,8 +220,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
         )
         assert root(f"INSERT INTO lease (name, ttl_ms, sync) VALUES ('h{seed}', 1000, {seed % 4 > 0})") == ()
         assert root(f"INSERT INTO event (lease, epoch, member, what, reason, at, alarm) VALUES {rows}") == ()
-    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", released.source("sql/80_roles.sql"))
-    views = set(views) & set(public_views(root))
+    views = public_views(root)
     roles = "owner@localhost", "reader", "operator", "sidecar", "controller"
     root("SET timestamp = UNIX_TIMESTAMP() + 100")
     widths = {view: len(root(f"SHOW COLUMNS FROM {view}")) for view in views}  # new columns come last
@@ -236,4 +244,5 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
         kept = {grant for grant in before.pop(role) if not RETIRED.search(str(grant))}
         assert kept <= after[role] and all("EXECUTE" in grant for (grant,) in after[role] - kept), role
     for name, rows in before.items():
-        assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name
+        kept = [row for row in after[name] if "`dump_mark`" not in row]
+        assert sorted(set(kept) ^ set(rows)) == [] and len(kept) == len(rows), name

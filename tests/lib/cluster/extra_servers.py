@@ -93,7 +93,7 @@ class SingleNodeCluster(ExtraServer):
             cursor.execute(sql, args)
             return cursor.fetchall()
 
-    causal = query  # there is no other node
+    causal = query_retry = query  # there is no other node
 
     def ready(self):
         return self.query("SHOW STATUS LIKE 'wsrep_ready'")[0][1] == "ON"

@@ -1,4 +1,4 @@
-"""A sidecar's claim, as SQL."""
+"""A sidecar's claim and release, as SQL."""
 
 import functools
 import os
@@ -30,3 +30,14 @@ def claim(session, lease, epoch, holder, **options):
     if not isinstance(result, int):
         result = run(call_sql(lease, result[0], epoch, holder, **options))
     return () if result == ((1,),) else result
+
+
+def release(connection, lease):
+    """Returns (), or an error."""
+    ((epoch, counter, nonce),) = execute(connection, version_sql(lease))
+    result = execute(
+        connection,
+        f"CALL galera_lease.renew_lease('{lease}', {epoch}, {counter}, x'{nonce.hex()}', 'm1', 6000, 'free', "
+        "'', FALSE, 0, 0, NULL, FALSE, NULL)",
+    )
+    return execute(connection, "COMMIT") if result == ((1,),) else result

@@ -3,6 +3,7 @@
 from members.sidecars import ROOT
 
 REVISION = int((ROOT / "sql/revisions").read_text().split()[-2])
+OLD_ROLES = tuple(f"galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller"))
 LAYOUT_FACTS = """SELECT
     (SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'galera_lease'
      AND table_name = 'lease' AND column_name IN ('nonce', 'claimed_nonce')),
@@ -29,16 +30,19 @@ def revision_of(node):
 
 
 def drop_unless_current(node):
-    """Tests share the cluster. None may meet the schema of a release that an earlier test has left."""
+    """Tests share the cluster. None may meet the schema of a release that an earlier test has left, or its
+    roles. These stay in a migration."""
+    if node.causal(f"SELECT 1 FROM mysql.user WHERE user IN {OLD_ROLES}"):
+        drop_schema(node)
     form = form_of(node)
     if form and (form, revision_of(node)) != ("plain", REVISION):
         node.query_retry("DROP DATABASE IF EXISTS galera_lease")
 
 
 def drop_schema(node):
+    """Also the owner, the roles of a release, and what init has granted to the account of all tests."""
     node.query_retry("DROP DATABASE IF EXISTS galera_lease")
-    for account in (
-        "USER IF EXISTS galera_lease_owner@localhost",
-        *(f"ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")),
-    ):
-        node.query_retry(f"DROP {account}")
+    node.query_retry("DROP USER IF EXISTS galera_lease_owner@localhost")
+    node.query_retry(f"DROP ROLE IF EXISTS {', '.join(OLD_ROLES)}")
+    for host, database in node.causal("SELECT host, db FROM mysql.db WHERE user = 'sidecar'"):
+        node.query_retry(f"REVOKE ALL ON `{database}`.* FROM sidecar@'{host}'")

@@ -11,6 +11,7 @@ def write_lease(epoch):
 # Each write of each procedure changes a row here. The other statements prepare that.
 CALLS = (
     "CALL add_lease('a', 10000)",
+    "INSERT INTO lease_access VALUES ('root', 'a')",
     "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, ready_at, priority) "
     "VALUES ('a', 'm1', 'x', 1, 0, NOW(), NOW(), 0), ('a', 'm2', 'x', 1, 0, NOW(), NOW(), 0)",
     "CALL stop('a', 'x')",

@@ -2,12 +2,12 @@
 
 import pytest
 
+from database.accounts import GRANTS, add_account
 from database.claims import claim
 from database.sql_session import Session, execute
 from faults.db_faults import CREATE_LOCK_TARGET
 from members.sidecars import wait_for
 
-ROLES = ("reader", "operator", "sidecar", "controller")
 APP_SCHEMA = (
     *CREATE_LOCK_TARGET,
     "CREATE TABLE IF NOT EXISTS app.work (id BIGINT AUTO_INCREMENT PRIMARY KEY, lease VARCHAR(63), "
@@ -80,17 +80,12 @@ def lease(group, lab):
 
 @pytest.fixture
 def held_lease(group, lab):
-    """A lease that m1 holds at epoch 7, a member m2, and an account for every role."""
+    """A lease that m1 holds at epoch 7, a member m2, and an account of each kind, such as sql_reader."""
     group.add(1)
     group.init()
     root = lab.nodes[0].connect()
-    for role in ROLES:
-        for sql in (
-            "CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'",
-            "GRANT galera_lease_{0} TO sql_{0}@localhost",
-            "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost",
-        ):
-            execute(root, sql.format(role))
+    for kind in GRANTS:
+        add_account(lab.nodes[0], kind, f"sql_{kind}", lease=group.lease)
     assert claim(root, group.lease, 7, "m1") == ()
     for name, role, priority, age in (
         ("m1", "leader", 100, 0),

@@ -7,6 +7,7 @@ import time
 import pymysql
 
 from cluster.lab import sh
+from database.accounts import SIDECAR_THREADS
 from database.sql_session import Session
 from members.sidecars import wait_for
 
@@ -118,7 +119,7 @@ def port_blocked(node, port):
 
 def kill_sessions(nodes):
     """Also kills each login under way: the server may already have read its account."""
-    sql = "SELECT id FROM information_schema.processlist WHERE user IN ('sidecar', 'unauthenticated user')"
+    sql = f"SELECT id FROM information_schema.processlist WHERE {SIDECAR_THREADS} OR user LIKE 'unauth%'"
     for node in nodes:
         for (number,) in node.query(sql):
             with contextlib.suppress(pymysql.MySQLError):

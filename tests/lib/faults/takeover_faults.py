@@ -13,6 +13,7 @@ import pytest
 
 from cluster.certificates import Authority
 from cluster.lab import sh
+from database.accounts import account_sql
 from faults.db_faults import global_variable
 from faults.disks import fill_disk
 from members.member_steps import start_follower, start_leader
@@ -21,6 +22,7 @@ from members.sidecars import wait_for
 OWN_NAMES = ": >>/etc/hosts && "  # a bare Debian has none
 OWN_NAMES += 'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/resolv.conf" /etc/resolv.conf '
 OWN_NAMES += '&& exec "$@"'
+DROP_CLAIM = "DROP PROCEDURE galera_lease.write_lease"  # renewals and heartbeats still work
 REHEARSAL_CODES = {"cannot-claim", "rehearsal-failed", "name-unresolved"}
 
 
@@ -44,6 +46,11 @@ def apply(standby, sql):
         node.causal("SELECT 1 FROM galera_lease.schema_version")
 
 
+def create_account(member):
+    for sql in account_sql("sidecar", member.options["user"], "%", member.group.lease):
+        apply(member, sql)
+
+
 @pytest.fixture
 def standby(group, tls_lab):
     leader, member = group.add(1), group.add(2, user="standby_" + secrets.token_hex(4))
@@ -62,9 +69,7 @@ def standby(group, tls_lab):
     member.prefix = ["unshare", "-m", "sh", "-c", OWN_NAMES, str(member.dir)]
     member.state.mkdir()
     sh("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", str(member.state))
-    apply(member, "CREATE USER {account} IDENTIFIED BY 'secret'")
-    apply(member, "GRANT galera_lease_sidecar TO {account}")
-    apply(member, "SET DEFAULT ROLE galera_lease_sidecar FOR {account}")
+    create_account(member)
     start_leader(leader)
     start_follower(member)
     wait_for("a ready standby", lambda: not findings(leader, {"no-failover", "unknown"}), 10)
@@ -187,7 +192,7 @@ def firewall(rule, hook="output"):
 
 old_password = altered("IDENTIFIED BY 'changed'", "IDENTIFIED BY 'secret'")
 locked_account = altered("ACCOUNT LOCK", "ACCOUNT UNLOCK")
-revoked_claim = statement("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+lost_claim = statement(DROP_CLAIM)
 dropped_connections = firewall("tcp dport 3306 tcp flags == syn drop")
 lost_routine = on_each_node(without_routine)
 lost_names = replaced("hosts", lambda _: "")

@@ -7,7 +7,9 @@ import subprocess
 import pytest
 
 from cluster.extra_servers import add_member_on
+from database.accounts import access_sql
 from database.claims import claim
+from database.installed_schema import drop_schema
 from database.sql_session import Session
 from members import released
 
@@ -33,7 +35,13 @@ class Site:
     def init(self, *flags, code=0):
         done = self.member.cli("init", "--socket", str(self.node.socket), *flags, timeout=120)
         assert done.returncode == code, done
+        if code == 0 and not flags:
+            self.let_root_serve()
         return done.stdout + done.stderr
+
+    def let_root_serve(self):
+        """An older schema has no such table, and needs no row."""
+        self.root(access_sql("root", self.name))
 
     def run_printed_sql(self, code=0):
         """Returns what the client has printed on stderr."""
@@ -47,7 +55,7 @@ class Site:
         subprocess.run([*command, *flags], check=True, stdout=subprocess.DEVNULL)
 
     def install_triggers(self):
-        self.node.query("DROP DATABASE IF EXISTS galera_lease")
+        drop_schema(self.node)
         self.released_init("--lease-table", "triggers")
 
     def client(self, program, sql, *flags, code=0):
@@ -70,6 +78,7 @@ class Site:
         before = self.epochs()
         if isinstance(before[0], int) or not before[0]:
             return False
+        self.let_root_serve()
         epoch = 1 + max(rows[-1][0] for rows in before if rows and not isinstance(rows, int))
         result = NO_SUCH_PROCEDURE if by_update else claim(self.root, self.name, epoch, "m1")
         if result == NO_SUCH_PROCEDURE:
@@ -96,7 +105,7 @@ class Site:
 def site(request, group, lab):
     """A cluster of one node, or the MySQL server. It has no schema."""
     server = lab.nodes[0] if lab.standalone else request.getfixturevalue("start_cluster")("--debug-no-sync")
-    server.query("DROP DATABASE IF EXISTS galera_lease")
+    drop_schema(server)
     member = group.add(1) if lab.standalone else add_member_on(group, server)
     member.write_config()
     return Site(member, server)

@@ -81,6 +81,16 @@ def use_release(member):
     _use(member, released.program(), released.tree() / PREFIX, released.tree() / PREFIX / "hooks")
 
 
+def install_release(member):
+    """Replaces the schema by the release's. Its sidecars work only on that one, also after our init."""
+    drop_schema(member.node)
+    member.write_config()
+    config = member.dir / "released.conf"
+    config.write_text(re.sub(r"(?m)^quick_ttl .*\n", "", member.config.read_text()))
+    command = released.program(), "init", "--config", config, "--socket", member.node.socket
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+
+
 def use_this_build(member):
     _use(member, BINARY, LIBEXEC, HOOK_DIR)
 

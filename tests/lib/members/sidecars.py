@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+from database.accounts import let_root_serve
 from faults.freezer import freeze
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -290,6 +291,7 @@ class Group:
         first.write_config()
         done = first.cli("init", "--socket", str(first.node.socket))
         assert done.returncode == 0, done.stderr
+        let_root_serve(first.node, self.lease)
         return self
 
     def start(self):

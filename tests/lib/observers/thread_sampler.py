@@ -3,6 +3,8 @@
 import collections
 import threading
 
+from database.accounts import SIDECAR_THREADS
+
 THREADS_MAX, WAITING_MAX = 8, 3
 
 
@@ -21,12 +23,12 @@ class ThreadSampler(threading.Thread):
             for cursor in self.cursors:
                 cursor.execute(
                     "SELECT id, time, LEFT(info, 60) FROM information_schema.processlist "
-                    "WHERE user = 'sidecar'"
+                    f"WHERE {SIDECAR_THREADS}"
                 )
                 rows = cursor.fetchall()
                 self.threads = max(self.threads, [r for r in rows if r[0] in before[cursor]], key=len)
                 # A pulse waits only for a donor's lock, and that wait times out.
-                waiting = [r for r in rows if r[1] >= 1 and r[2] and "galera_lease.pulse_" not in r[2]]
+                waiting = [r for r in rows if r[1] >= 1 and r[2] and "galera_lease.pulse" not in r[2]]
                 self.waiting = max(self.waiting, waiting, key=len)
                 before[cursor] = {r[0] for r in rows}
 
