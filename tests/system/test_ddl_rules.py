@@ -31,9 +31,8 @@ NOT_COMMITTED = (
     "add_scratch_lease: INSERT INTO galera_lease.lease",
     "add_scratch_lease: INSERT INTO galera_lease.epoch",
     "database/sql/pulse.c: INSERT INTO galera_lease.'",
-    "database/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
-    "database/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
-    "WHERE run = %%s AND id = %u AND value",
+    "selftest_write: INSERT INTO galera_lease.selftest_guard VALUES",
+    "selftest_write: UPDATE galera_lease.selftest_row SET value = operand",
     "selftest_triggers: INSERT INTO galera_lease.lease",
     "selftest_triggers: UPDATE galera_lease.lease",
     # Only for a release's lease table with triggers.
@@ -44,7 +43,7 @@ NOT_COMMITTED = (
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.
-    "database/sql/selftest_sql.h: DELETE FROM galera_lease.selftest_row WHERE run = %%s AND id",
+    "selftest_write: DELETE FROM galera_lease.selftest_row WHERE id",
 )
 FOREIGN_KEYS = (
     "SELECT CONCAT(referenced_table_schema, '.', referenced_table_name), "

@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 
+from database import stored
 from faults.db_faults import LatencyProbe, applier_held, create_lock_target, global_variable
-from members.check_report import CheckReport
+from members.check_report import CheckReport, use_sockets
 from members.selftest_steps import cluster_state, run_selftest, scratch_rows, selftest, stored_results
 from members.sidecars import BINARY, wait_for
 
@@ -77,6 +78,16 @@ def test_unlisted_node_is_inconclusive_and_keeps_the_pass(member, lab):
     assert report["result"] == "inconclusive" and "reaches 2 of the cluster's 3 nodes" in report["detail"]
     assert stored_results(lab.nodes[0]) == ["inconclusive", "passed"]
     assert CheckReport(member, inside=True).has_finding("OK", "selftest", "was inconclusive: this host")
+
+
+@pytest.mark.slice
+def test_selftest_passes_on_the_previous_schema(group, lab):
+    """That schema lacks the procedure selftest_write."""
+    member = group.add(1)
+    stored.load(member.node, "r23")
+    stored.end_sidecars(member.node)
+    use_sockets(member)
+    assert selftest(member)["result"] == "passed" and scratch_rows(member.node) == 0
 
 
 def test_time_limit_ends_the_run_and_its_rows(member, lab):

@@ -15,6 +15,7 @@
 #define OF_OWN_RUN(c)     KEEP_IF("incarnation <> $3", c)
 #define OF_START(c)       KEEP_IF("$27 = 'never'", c)
 #define OF_LATER_EPOCH(c) KEEP_IF("epoch > $9", c)
+#define SELFTEST(step)    "selftest_write('" step "', " /* $1 is the argument after the step */
 #define INSERT_PULSE(prefix, rows)                                                                           \
     "EXECUTE IMMEDIATE CONCAT('" prefix "INSERT INTO galera_lease.pulse_', MD5($1), ' " rows "'); "
 
@@ -99,6 +100,27 @@ static const struct replacement {
      INSERT_PULSE("SET STATEMENT lock_wait_timeout = 0 FOR ", "SELECT NULL FROM DUAL WHERE FALSE") "ELSE "
      INSERT_PULSE("", "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)") INSERT_PULSE("", "VALUES (NULL)")
      "END IF; ROLLBACK; END IF; END"},
+    {SELFTEST("insert_row"), "INSERT INTO galera_lease.selftest_row VALUES ($1, $2, 1)"},
+    {SELFTEST("raise_row"),
+     "UPDATE galera_lease.selftest_row SET value = value + 1 WHERE run = $1 AND id = $2"},
+    {SELFTEST("raise_row_from"),
+     "UPDATE galera_lease.selftest_row SET value = $3 + 1 WHERE run = $1 AND id = $2 AND value = $3"},
+    {SELFTEST("delete_row"), "DELETE FROM galera_lease.selftest_row WHERE run = $1 AND id = $2"},
+    {SELFTEST("delete_rows"), "DELETE FROM galera_lease.selftest_row WHERE run = $1"},
+    {SELFTEST("insert_ballast"),
+     "INSERT INTO galera_lease.selftest_row WITH digit (n) AS (SELECT 0 UNION SELECT 1 UNION SELECT 2 "
+     "UNION SELECT 3 UNION SELECT 4 UNION SELECT 5 UNION SELECT 6 UNION SELECT 7 UNION SELECT 8 "
+     "UNION SELECT 9) SELECT $1, 1000 + a.n * 100 + b.n * 10 + c.n, 0 FROM digit a, digit b, digit c"},
+    {SELFTEST("raise_ballast"),
+     "UPDATE galera_lease.selftest_row SET value = value + 1 WHERE run = $1 AND id >= 1000"},
+    {SELFTEST("insert_epoch"), "INSERT INTO galera_lease.selftest_epoch VALUES ('$1', 1)"},
+    {SELFTEST("raise_epoch"), "UPDATE galera_lease.selftest_epoch SET epoch = epoch + 1 WHERE name = '$1'"},
+    {SELFTEST("delete_epoch"), "DELETE FROM galera_lease.selftest_epoch WHERE name = '$1'"},
+    {SELFTEST("guard"), "INSERT INTO galera_lease.selftest_guard VALUES (UNHEX(MD5(UUID())), '$1', $3)"},
+    {SELFTEST("insert_child"),
+     "INSERT INTO galera_lease.selftest_guard SELECT UNHEX(MD5(name)), name, epoch "
+     "FROM galera_lease.selftest_epoch WHERE name = '$1'"},
+    {SELFTEST("delete_child"), "DELETE FROM galera_lease.selftest_guard WHERE id = UNHEX(MD5('$1'))"},
 };
 // clang-format on
 

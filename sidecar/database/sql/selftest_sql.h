@@ -17,57 +17,46 @@
 #define SELFTEST_APPLIERS_SQL                                                                                \
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_slave_threads', 'wsrep_applier_threads')"
 
+/* A step of the procedure selftest_write (sql/60_selftest.sql). @rest has its last two arguments. */
+#define SELFTEST_WRITE(step, rest) "CALL galera_lease.selftest_write('" step "', %" PRIu64 ", " rest ")"
+
 /* ---- the test rows. Row N belongs to node N, and all nodes write the shared row. ---- */
 
 #define SELFTEST_SHARED_ROW 100U
 #define SELFTEST_SPARE_ROW  101U /* never committed */
 
 #define SELFTEST_ROWS           "galera_lease.selftest_row"
-#define SELFTEST_ONE_ROW        " WHERE run = %" PRIu64 " AND id = %u"
-#define SELFTEST_INSERT_SQL     "INSERT INTO " SELFTEST_ROWS " VALUES (%" PRIu64 ", %u, 1)"
-#define SELFTEST_READ_SQL       "SELECT value FROM " SELFTEST_ROWS SELFTEST_ONE_ROW
-#define SELFTEST_RAISE_SQL      "UPDATE " SELFTEST_ROWS " SET value = value + 1" SELFTEST_ONE_ROW
-#define SELFTEST_RAISE_FROM_SQL SELFTEST_RAISE_SQL " AND value = %" PRIu64
-#define SELFTEST_DELETE_SQL     "DELETE FROM " SELFTEST_ROWS SELFTEST_ONE_ROW
+#define SELFTEST_READ_SQL       "SELECT value FROM " SELFTEST_ROWS " WHERE run = %" PRIu64 " AND id = %u"
+#define SELFTEST_INSERT_SQL     SELFTEST_WRITE("insert_row", "%u, NULL")
+#define SELFTEST_RAISE_SQL      SELFTEST_WRITE("raise_row", "%u, NULL")
+#define SELFTEST_RAISE_FROM_SQL SELFTEST_WRITE("raise_row_from", "%u, %" PRIu64)
+#define SELFTEST_DELETE_SQL     SELFTEST_WRITE("delete_row", "%u, NULL")
 
 /* ---- the ballast: 1,000 rows whose update keeps the other nodes busy ---- */
 
-#define SELFTEST_DIGITS                                                                                      \
-    "(SELECT 0 AS n UNION SELECT 1 UNION SELECT 2 UNION SELECT 3 UNION SELECT 4 UNION SELECT 5 UNION "       \
-    "SELECT 6 UNION SELECT 7 UNION SELECT 8 UNION SELECT 9)"
-#define SELFTEST_INSERT_BALLAST_SQL                                                                          \
-    "INSERT INTO " SELFTEST_ROWS " SELECT %" PRIu64                                                          \
-    ", 1000 + a.n * 100 + b.n * 10 + c.n, 0 FROM " SELFTEST_DIGITS " a, " SELFTEST_DIGITS                    \
-    " b, " SELFTEST_DIGITS " c"
-#define SELFTEST_RAISE_BALLAST_SQL                                                                           \
-    "UPDATE " SELFTEST_ROWS " SET value = value + 1 WHERE run = %" PRIu64 " AND id >= 1000"
+#define SELFTEST_INSERT_BALLAST_SQL SELFTEST_WRITE("insert_ballast", "NULL, NULL")
+#define SELFTEST_RAISE_BALLAST_SQL  SELFTEST_WRITE("raise_ballast", "NULL, NULL")
 
 /* ---- scratch tables that imitate the tables `epoch` and `guard` ---- */
 
-#define SELFTEST_EPOCHS           "galera_lease.selftest_epoch"
-#define SELFTEST_INSERT_EPOCH_SQL "INSERT INTO " SELFTEST_EPOCHS " VALUES ('%" PRIu64 "', 1)"
-#define SELFTEST_READ_EPOCH_SQL   "SELECT epoch FROM " SELFTEST_EPOCHS " WHERE name = '%" PRIu64 "'"
-
-#define SELFTEST_RAISE_EPOCH_SQL "UPDATE " SELFTEST_EPOCHS " SET epoch = epoch + 1 WHERE name = '%" PRIu64 "'"
-#define SELFTEST_GUARD_SQL                                                                                   \
-    "INSERT INTO galera_lease.selftest_guard VALUES (UNHEX(MD5(UUID())), '%" PRIu64 "', %" PRIu64 ")"
+#define SELFTEST_READ_EPOCH_SQL   "SELECT epoch FROM galera_lease.selftest_epoch WHERE name = '%" PRIu64 "'"
+#define SELFTEST_INSERT_EPOCH_SQL SELFTEST_WRITE("insert_epoch", "NULL, NULL")
+#define SELFTEST_RAISE_EPOCH_SQL  SELFTEST_WRITE("raise_epoch", "NULL, NULL")
+#define SELFTEST_GUARD_SQL        SELFTEST_WRITE("guard", "NULL, %" PRIu64)
 
 /*
  * A transaction that changes an epoch also inserts and deletes a row of the foreign key's child table, as a
  * real claim does. Otherwise concurrent DDL on that table could hang a node (R30).
  */
-#define SELFTEST_INSERT_CHILD_SQL                                                                            \
-    "INSERT INTO galera_lease.selftest_guard SELECT UNHEX(MD5(name)), name, epoch FROM " SELFTEST_EPOCHS     \
-    " WHERE name = '%" PRIu64 "'"
-#define SELFTEST_DELETE_CHILD_SQL                                                                            \
-    "DELETE FROM galera_lease.selftest_guard WHERE id = UNHEX(MD5('%" PRIu64 "'))"
+#define SELFTEST_INSERT_CHILD_SQL SELFTEST_WRITE("insert_child", "NULL, NULL")
+#define SELFTEST_DELETE_CHILD_SQL SELFTEST_WRITE("delete_child", "NULL, NULL")
 
 #define SELFTEST_TRIGGERS_SQL "CALL galera_lease.selftest_triggers()"
 
 /* ---- the end ---- */
 
 #define SELFTEST_OLDEST_RUN_SQL   "SELECT MIN(run) FROM " SELFTEST_ROWS
-#define SELFTEST_DELETE_ROWS_SQL  "DELETE FROM " SELFTEST_ROWS " WHERE run = %" PRIu64
-#define SELFTEST_DELETE_EPOCH_SQL "DELETE FROM " SELFTEST_EPOCHS " WHERE name = '%" PRIu64 "'"
+#define SELFTEST_DELETE_ROWS_SQL  SELFTEST_WRITE("delete_rows", "NULL, NULL")
+#define SELFTEST_DELETE_EPOCH_SQL SELFTEST_WRITE("delete_epoch", "NULL, NULL")
 /* The caller appends the cluster's uuid, a detail text and ")". */
 #define SELFTEST_RECORD_PREFIX "CALL galera_lease.selftest_record('%s', "
