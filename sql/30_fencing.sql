@@ -30,7 +30,8 @@ BEGIN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
 -- only: mariadb
-    -- An idle guarded transaction must not block a takeover forever.
+    -- An idle guarded transaction must not block a takeover forever. The limit stays for the session: the
+    -- server reads it when it waits for the next statement, and has no such setting for one transaction.
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;
@@ -74,9 +75,16 @@ PROCEDURE galera_lease.guard_row_dynamic(
     COMMENT 'for guard: as guard_row, and safe after DDL'
 BEGIN
     DECLARE row_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
-    DECLARE no_rows INT;
+    DECLARE no_rows, is_open INT;
 
     CALL galera_lease.prepare_guard(lease_key, lease_epoch);
+    -- R29.11. The view reads no table, so this opens no snapshot. Its metadata lock lasts until the commit:
+    -- a load that begins meanwhile aborts the transaction.
+    SELECT COUNT(*) INTO is_open FROM galera_lease.access_gate WHERE is_closed = 0;
+    IF NOT is_open THEN
+        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.guard: a dump is being loaded. When that has ended or failed: galera-lease init';
+    END IF;
     SELECT COUNT(*) INTO no_rows FROM galera_lease.epoch WHERE FALSE;
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (row_id, lease_key, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = row_id;

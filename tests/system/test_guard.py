@@ -4,12 +4,18 @@ the takeover.
 Writers are plain connections, like a controller's. Takeovers use the sidecar's statement. Each refusal has a
 control: the same transaction commits without a guard."""
 
+import concurrent.futures
+import re
+import subprocess
 import threading
 import time
 
 import pytest
+from pymysql.constants import ER
 
+from database.backups import bootstrap, new_server
 from database.claims import call_sql, claim, version_sql
+from database.installed_schema import drop_schema
 from database.sql_session import (
     RECORD_CHANGED,
     DEADLOCK,
@@ -21,9 +27,12 @@ from database.sql_session import (
     assert_blocked,
 )
 from faults.db_faults import applier_held
-from members.sidecars import wait_for
+from members.sidecars import ROOT, wait_for
 
 pytestmark = pytest.mark.any_server
+
+GUARD_PAGE = ROOT / "docs/guard.md"
+OUR_DATABASE = "--databases", "galera_lease"
 
 
 @pytest.mark.parametrize("guarded", [False, True])
@@ -253,6 +262,121 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
     assert 2 < time.monotonic() - started < 12
     assert idle("COMMIT") in (2006, 2013)
     assert lease.committed_work() == []
+
+
+@pytest.mark.mariadb_only("idle_write_transaction_timeout")
+def test_controller_can_lift_the_idle_limit_after_its_commit(lease, lab):
+    """The step of guard.md. The next guard sets the limit again."""
+    controller, limit = Session(lab.nodes[0]), "SELECT @@idle_write_transaction_timeout"
+    (step,) = re.findall(r"`(SET SESSION idle_.*?)`", GUARD_PAGE.read_text())
+    for _ in range(2):
+        assert controller("START TRANSACTION", lease.guard_sql(1), "COMMIT", limit) == ((5,),)
+        assert controller(step, limit) == ((0,),)
+
+
+def test_guard_opens_no_snapshot(lease, lab):
+    """The controller's first read decides what its transaction sees."""
+    controller = Session(lab.nodes[0])
+    assert controller("START TRANSACTION", lease.guard_sql(1)) == ()
+    assert lease.root[0]("INSERT INTO app.job VALUES (1, 1)") == ()
+    assert controller("SELECT * FROM app.job") == ((1, 1),)
+    assert controller("COMMIT") == ()
+
+
+def client_options(node):
+    return "--no-defaults", "--user=root", f"--socket={node.socket}"
+
+
+def dump_of(node, *options):
+    return subprocess.check_output(["mariadb-dump", *client_options(node), *options])
+
+
+def load(node, sql):
+    subprocess.run(["mariadb", *client_options(node)], input=sql, check=True, capture_output=True, timeout=60)
+
+
+@pytest.mark.mariadb_only("several nodes")
+def test_load_ends_guarded_transactions_before_its_first_lock(lease, lab):
+    dump, controller = dump_of(lab.nodes[2], *OUR_DATABASE), Session(lab.nodes[0])
+    assert controller("START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, "open")) == ()
+    try:
+        load(lab.nodes[2], dump[: dump.index(b"DROP TABLE IF EXISTS `cluster`")].rpartition(b";")[0])
+        lease.wait_applied()
+        assert controller("COMMIT") == DEADLOCK
+        assert controller("START TRANSACTION", lease.guard_sql(1)) == SIGNAL
+        assert controller(lease.work_sql(1, "during")) == READ_ONLY
+    finally:
+        controller.connection.close()
+        drop_schema(lab.nodes[2])
+    assert lease.committed_work() == []
+
+
+@pytest.mark.slice
+@pytest.mark.mariadb_only("several nodes")
+def test_guarded_controller_hangs_no_load(lease, lab):
+    """Without the test of access_gate, about every second load hangs its node."""
+    dump, done = dump_of(lab.nodes[2], *OUR_DATABASE), threading.Event()
+
+    def write(node):
+        controller, answers = Session(node), set()
+        while not done.wait(0.002):
+            answers.add(controller("START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, ""), "COMMIT"))
+        return answers
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(write, node) for node in lab.nodes]
+        try:
+            for _ in range(6):
+                load(lab.nodes[2], dump)
+                time.sleep(0.2)
+        finally:
+            done.set()
+    drop_schema(lab.nodes[2])
+    assert all(writer.result() >= {(), SIGNAL} for writer in writers)
+
+
+def grant_of_the_page():
+    (grant,) = re.findall(r"^GRANT .*(?=;)", GUARD_PAGE.read_text(), re.M)
+    return grant
+
+
+@pytest.fixture
+def controller_account(lease):
+    assert lease.root[0]("CREATE USER app@localhost", grant_of_the_page()) == ()
+    yield
+    assert lease.root[0]("DROP USER app@localhost") == ()
+
+
+def test_grant_allows_only_the_guard(lease, lab, controller_account):
+    controller = Session(lab.nodes[0], "app")
+    assert controller("START TRANSACTION", lease.guard_sql(1), "COMMIT") == ()
+    assert controller(f"CALL galera_lease.stop('{lease.name}', '')") == ER.PROCACCESS_DENIED_ERROR
+    assert controller("SELECT * FROM galera_lease.epoch") == ER.TABLEACCESS_DENIED_ERROR
+
+
+@pytest.mark.slice
+@pytest.mark.mariadb_only("mariadb-dump")
+def test_grant_is_repeated_after_a_restore(lease, lab, controller_account):
+    node, transaction = lab.nodes[0], ("START TRANSACTION", lease.guard_sql(1), "COMMIT")
+    load(node, dump_of(node, "--routines", *OUR_DATABASE))
+    assert Session(node, "app")(*transaction) == ER.PROCACCESS_DENIED_ERROR
+    node.query(grant_of_the_page())
+    assert Session(node, "app")(*transaction) == ()
+    drop_schema(node)
+
+
+@pytest.mark.slice
+@pytest.mark.mariadb_only("mariadb-dump")
+def test_dump_of_the_accounts_needs_our_procedures(lease, lab, controller_account):
+    accounts = dump_of(lab.nodes[0], "--system=users", "--insert-ignore")
+    with new_server(lab) as server:
+        bootstrap(server)
+        with pytest.raises(subprocess.CalledProcessError) as failure:
+            load(server, accounts)
+        assert b"ERROR 1305" in failure.value.stderr
+        load(server, dump_of(lab.nodes[0], "--routines", *OUR_DATABASE))
+        load(server, accounts)
+        assert Session(server, "app")("START TRANSACTION", lease.guard_sql(1), "COMMIT") == ()
 
 
 @pytest.mark.parametrize("mode", ["unguarded", "guard"])
