@@ -85,6 +85,7 @@ FOR_SIDECARS = {
 }
 # Entries for the sidecars of any lease. They change no row of a lease.
 FOR_ALL_SIDECARS = {
+    "selftest_write": Call("'insert_row', 1, 1, NULL"),
     "selftest_triggers": reads(),
     "selftest_record": Call("'passed', '', ''"),
 }
