@@ -80,11 +80,11 @@ def test_lease_works_with_server_options(start_cluster, group, name):
 INIT = "init"
 # The damage, its undo, the reported reason, and the advice.
 CAUSES = {
-    "updates": (
-        "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1",
-        "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 0",
-        "has exceeded the 'max_updates_per_hour' resource",
-        "MAX_UPDATES_PER_HOUR 0",
+    "queries": (
+        "ALTER USER sidecar@localhost WITH MAX_QUERIES_PER_HOUR 1",
+        "ALTER USER sidecar@localhost WITH MAX_QUERIES_PER_HOUR 0",
+        "has exceeded the 'max_queries_per_hour' resource",
+        "MAX_QUERIES_PER_HOUR 0",
     ),
     "locked": (
         "ALTER USER sidecar@localhost ACCOUNT LOCK",
@@ -160,8 +160,6 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     server, member = initialized_cluster
     for name, (damage, undo, reason, action) in CAUSES.items():
         server.query(damage)
-        if name == "updates":  # use up the only allowed update
-            server.query("CALL galera_lease.write_nothing()", user="sidecar", password=PASSWORD)
         member.start()
         try:
             assert_same_cause(member, reason, action)

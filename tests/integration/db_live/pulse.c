@@ -22,6 +22,7 @@ static int open_with_marked_row(void **state)
     blocking_close(*state); /* the connection of an installation repeats a query after a lock timeout */
     *state = open_as("root", NULL, true, &error);
     assert_non_null(*state);
+    exec_expect(*state, "INSERT IGNORE INTO galera_lease.lease_access VALUES ('root', 'pulsing')", 0);
     exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', claimed_nonce = 'a', mark = 'a'"), 0);
     return 0;
 }

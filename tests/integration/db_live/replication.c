@@ -235,7 +235,10 @@ static void test_lease_works_without_the_proof_table(void **state)
     take_lease(client, &answers);
     client_free(client);
     exec_expect(root, "ALTER TABLE galera_lease.event ENGINE = InnoDB", 0);
-    exec_expect(root, "REVOKE DELETE ON galera_lease.event FROM galera_lease_sidecar", 0);
+    exec_expect(root,
+                "CREATE TRIGGER galera_lease.denies BEFORE DELETE ON galera_lease.event FOR EACH ROW "
+                "SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1142",
+                0);
     client = client_open(&answers, 1);
     uint64_t events = count_rows("event");
     struct lease_row held = take_lease(client, &answers);
@@ -245,7 +248,7 @@ static void test_lease_works_without_the_proof_table(void **state)
     client = client_open(&answers, 1);
     assert_int_equal(read_row(client, &answers).version.counter, held.version.counter);
     client_free(client);
-    exec_expect(root, "GRANT DELETE ON galera_lease.event TO galera_lease_sidecar", 0);
+    exec_expect(root, "DROP TRIGGER galera_lease.denies", 0);
     blocking_close(root);
 }
 
@@ -313,22 +316,18 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     blocking_close(root);
 }
 
-/* Stands in for a schema of the version before the table: no table, and no privilege on it. */
+/* The table is missing, or empty. */
 static void test_any_cluster_works_without_a_record(void **state)
 {
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
-    exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" OTHER_CLUSTER "'", 0);
-    exec_expect(root, "REVOKE SELECT ON galera_lease.cluster FROM galera_lease_reader", 0);
-    take_lease_with_new_client(); /* an account that may not read it */
     exec_expect(root, "DROP TABLE galera_lease.cluster", 0);
     take_lease_with_new_client();
     run_init(root);
     exec_expect(root, "DELETE FROM galera_lease.cluster", 0);
     take_lease_with_new_client();
-    /* Now the account may read it. */
     exec_expect(root, "INSERT INTO galera_lease.cluster VALUES (1, '" OTHER_CLUSTER "', NOW())", 0);
     assert_null(open_as("sc", "it's\\secret", true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);

@@ -58,7 +58,7 @@ static void test_unknown_schema_version_is_refused(void **state)
     blocking_close(db);
 }
 
-static void test_roles_have_no_extra_privileges(void **state)
+static void test_accounts_have_no_extra_privileges(void **state)
 {
     struct blocking_error error;
     (void)state;
@@ -70,7 +70,7 @@ static void test_roles_have_no_extra_privileges(void **state)
     exec_expect(db, "DELETE FROM galera_lease.lease", ER_TABLEACCESS_DENIED_ERROR);
     exec_expect(db, "INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)",
                 ER_TABLEACCESS_DENIED_ERROR);
-    exec_expect(db, "UPDATE galera_lease.lease SET name = 'x'", ER_COLUMNACCESS_DENIED_ERROR);
+    exec_expect(db, "UPDATE galera_lease.lease SET name = 'x'", ER_TABLEACCESS_DENIED_ERROR);
     exec_expect(db, "DELETE FROM galera_lease.request", ER_TABLEACCESS_DENIED_ERROR);
     exec_expect(db, "INSERT INTO galera_lease.guard VALUES ('1', 'cmon', 0)", ER_TABLEACCESS_DENIED_ERROR);
     exec_expect(db, "CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", ER_TABLEACCESS_DENIED_ERROR);
@@ -225,7 +225,7 @@ int db_live_schema(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_init_is_repeatable),
         cmocka_unit_test(test_unknown_schema_version_is_refused),
-        cmocka_unit_test(test_roles_have_no_extra_privileges),
+        cmocka_unit_test(test_accounts_have_no_extra_privileges),
         cmocka_unit_test(test_log_less_shrinks_write_sets),
         cmocka_unit_test(test_interrupted_init_is_completed),
         cmocka_unit_test(test_init_without_super_changes_nothing),

@@ -81,26 +81,42 @@ static void test_account_limit_is_reported_with_remedy(void **state)
     struct blocking *root = open_as("root", NULL, false, &error);
     (void)state;
 
-    exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 1", 0);
+    exec_expect(root, "ALTER USER sc@localhost WITH MAX_QUERIES_PER_HOUR 1", 0);
     struct client *client = client_open(&answers, 1);
-    struct lease_row row = read_row(client, &answers);
 
-    for (uint64_t i = 0; i < 4 && answers.last.error != ER_USER_LIMIT_REACHED; i++) {
-        struct lease_row held = wanted_row(&row.version, row.version.epoch + 1, (uint8_t)(10 + i));
-
-        write_row(client, &answers, LEASE_WRITE_ACQUIRE, &row.version, &held);
-        row = answers.last.error ? row : held;
-    }
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
+    wait_answer(client, &answers);
+    exec_expect(root, "ALTER USER sc@localhost WITH MAX_QUERIES_PER_HOUR 0", 0);
     assert_int_equal(answers.last.outcome, LEASE_RESULT_REFUSED);
-    assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
-    assert_non_null(strstr(client_unusable_remedy(client), "MAX_UPDATES_PER_HOUR 0"));
-    read_row(client, &answers); /* a successful read does not clear the reason */
-    assert_non_null(client_unusable_reason(client));
-    exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 0", 0);
+    assert_non_null(strstr(client_unusable_reason(client), "max_queries_per_hour"));
+    assert_non_null(strstr(client_unusable_remedy(client), "MAX_QUERIES_PER_HOUR 0"));
     client_free(client);
     client = client_open(&answers, 1);
     take_lease(client, &answers);
     assert_null(client_unusable_reason(client));
+    client_free(client);
+    blocking_close(root);
+}
+
+static void test_lost_lease_of_the_account_is_reported_with_remedy(void **state)
+{
+    struct answers answers = {};
+    struct blocking_error error;
+    struct blocking *root = open_as("root", NULL, false, &error);
+    struct client *client = client_open(&answers, 1);
+    struct lease_row held = take_lease(client, &answers),
+                     renewed = wanted_row(&held.version, held.version.epoch, held.version.nonce.bytes[0]);
+    (void)state;
+
+    exec_expect(root, "DELETE FROM galera_lease.lease_access WHERE account = 'sc'", 0);
+    enum lease_result result = write_row(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed);
+
+    exec_expect(root, "INSERT INTO galera_lease.lease_access VALUES ('sc', 'cmon')", 0);
+    assert_int_equal(result, LEASE_RESULT_REFUSED);
+    assert_non_null(strstr(client_unusable_reason(client), "does not serve the lease cmon"));
+    assert_non_null(strstr(client_unusable_remedy(client), "init"));
+    read_row(client, &answers); /* a successful read does not clear the reason */
+    assert_non_null(client_unusable_reason(client));
     client_free(client);
     blocking_close(root);
 }
@@ -110,6 +126,7 @@ int db_live_session(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_server_defaults_do_not_affect_the_session),
         cmocka_unit_test(test_account_limit_is_reported_with_remedy),
+        cmocka_unit_test(test_lost_lease_of_the_account_is_reported_with_remedy),
     };
 
     return cmocka_run_group_tests_name("session", tests, NULL, NULL);
