@@ -22,8 +22,10 @@ from observers.observer import Observer
 
 pytestmark = pytest.mark.alone
 
+BY_PROCEDURE = Tolerance(1.5)  # the last release writes the tables itself, with no test of access
+
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
-SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)
+SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", BY_PROCEDURE)
 STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 15)
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
