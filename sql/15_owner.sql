@@ -15,6 +15,4 @@ GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO gale
 GRANT REPLICATION CLIENT ON *.* TO galera_lease_owner@localhost;
 GRANT SELECT ON performance_schema.replication_applier_global_filters TO galera_lease_owner@localhost;
 GRANT SELECT ON performance_schema.replication_applier_filters TO galera_lease_owner@localhost;
--- Every account may read this table, but in a view the server wants a grant.
-GRANT SELECT ON performance_schema.global_status TO galera_lease_owner@localhost;
 -- end only

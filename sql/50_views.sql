@@ -22,19 +22,16 @@ FROM galera_lease.selftest_row, galera_lease.request, galera_lease.lease, galera
 WHERE FALSE;
 -- end only
 
--- Internal: how many write sets wait on this node; flow control counts as one.
+-- Internal: how many write sets wait on this node; flow control counts as one. On PXC each reader would need
+-- a grant on performance_schema for that, so its views see no stall.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.node_backlog AS
--- only: mysql
+-- only: mysql pxc
 SELECT 0 AS write_sets;
--- only: mariadb pxc
+-- only: mariadb
 SELECT COALESCE(SUM(IF(variable_name LIKE '%queue', variable_value, variable_value = 'true')), 0)
            AS write_sets
--- only: mariadb
 FROM information_schema.global_status
--- only: pxc
-FROM performance_schema.global_status
--- only: mariadb pxc
 WHERE variable_name IN ('wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active');
 -- end only
 

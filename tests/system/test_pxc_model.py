@@ -8,8 +8,9 @@ import time
 import pytest
 
 from cluster.pxc_model import CLUSTER, PxcNode
+from database.accounts import add_account, let_root_serve
 from database.claims import claim
-from database.sql_session import SIGNAL, Session
+from database.sql_session import SIGNAL, Session, execute, login
 from faults.db_faults import DDL_COUNT
 from members.check_report import CheckReport
 from members.own_etc import enable
@@ -54,15 +55,18 @@ def add_member(group, pxc, index=1, **options):
 def member(group, pxc):
     member = add_member(group, pxc)
     done = member.cli("init")
-    assert done.returncode == 0 and done.stderr.count("galera-lease: ") == 1, done.stderr
-    assert "has a binary log" in done.stderr
+    assert done.returncode == 0 and "galera-lease: " not in done.stderr, done.stderr
+    let_root_serve(member.node, group.lease)
     return member
 
 
-def test_owner_may_read_all_views(member):
-    """The views of this dialect also read the server's status."""
+def test_one_grant_reads_all_views(member):
+    """A view that read the server's status would need a second one."""
+    add_account(member.node, "reader", "pxc_reader")
+    reader = login(member.node, "pxc_reader")
     views = member.node.query("SHOW FULL TABLES FROM galera_lease WHERE table_type = 'VIEW'")
-    results = {view: Session(member.node)(f"SELECT * FROM galera_lease.{view} LIMIT 0") for view, _ in views}
+    results = {view: execute(reader, f"SELECT * FROM galera_lease.{view} LIMIT 0") for view, _ in views}
+    member.node.query("DROP USER pxc_reader@localhost")
     assert set(results.values()) == {()}, results
 
 
