@@ -19,7 +19,8 @@ SESSION_VARIABLES = {
     "wsrep_dirty_reads": 0,
     "wsrep_trx_fragment_size": 0,
 }
-COMMITS = re.compile(r"UPDATE galera_lease.lease (?!.* AND FALSE)|CALL galera_lease.write_lease|^COMMIT$")
+# A renewal with NULL for its counter changes no row.
+COMMITS = re.compile(r"CALL galera_lease.(write_lease|renew_lease\('[^']*', \d+, \d)|^COMMIT$")
 COM_QUERY = b"\x03"
 
 
