@@ -68,5 +68,6 @@ int db_live_replication(void);
 int db_live_connection(void);
 int db_live_session(void);
 int db_live_pulse(void);
+int db_live_previous(void);
 
 #endif

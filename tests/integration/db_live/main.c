@@ -10,6 +10,7 @@ int main(void)
         failed += db_live_replication();
         failed += db_live_session();
         failed += db_live_pulse();
+        failed += db_live_previous();
         failed += db_live_connection();
     }
     fixture_teardown(NULL); /* also after a failed setup */
