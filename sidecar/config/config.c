@@ -299,9 +299,16 @@ void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls)
 {
     *ret_tls = (struct endpoint_tls){.by_password = config->tls_by_password, .is_off = !config->tls};
     strcpy(ret_tls->fingerprint, config->tls_fingerprint);
+    strcpy(ret_tls->proof_for, config->tls_proof_for);
     strcpy(ret_tls->ca, config->tls_ca);
     strcpy(ret_tls->cert, config->tls_cert);
     strcpy(ret_tls->key, config->tls_key);
+}
+
+bool config_lacks_proof_account(const struct config *config)
+{
+    return config->tls_by_password && config_first_remote_endpoint(config) &&
+           strcmp(config->tls_proof_for, config->user) != 0;
 }
 
 void config_get_connection(const struct config *c, const char *only_endpoint, struct blocking_config *ret)

@@ -77,6 +77,7 @@ struct config {
     bool experimental_pxc;
     bool standalone; /* the one endpoint need not be a Galera node */
     bool tls, tls_by_password;
+    char tls_proof_for[ENDPOINT_USER_MAX + 1];
     char tls_ca[CONFIG_PATH_MAX], tls_cert[CONFIG_PATH_MAX], tls_key[CONFIG_PATH_MAX];
     char tls_fingerprint[ENDPOINT_FINGERPRINT_SIZE];
     struct lease_timing timing;
@@ -231,6 +232,9 @@ bool config_requires_watchdog(const struct config *config);
 
 /* The TLS settings for connections to other hosts. */
 void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls);
+
+/* Could a fake server get the login of this user, for want of tls_proof_for? */
+bool config_lacks_proof_account(const struct config *config);
 
 /*
  * Fills in how the sidecar connects, to all endpoints or to @only_endpoint. The caller adds the password and

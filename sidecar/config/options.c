@@ -122,6 +122,8 @@ const struct option_row option_rows[] = {
               "CA certificates for the database servers; the server's own if not given"}},
     {"tls_by_password", OPTION_BOOL, OPTION_RELOADABLE, FIELD(tls_by_password), "false", 0, 0,
      "true: in place of tls_ca, each server proves its own certificate by the account's password"},
+    {"tls_proof_for", OPTION_TEXT, OPTION_RELOADABLE, FIELD(tls_proof_for), "", 0, 0,
+     "with tls_by_password, this user logs in only after a proof by an account without privileges"},
     {"tls_fingerprint", OPTION_TEXT, OPTION_RELOADABLE, FIELD(tls_fingerprint), "", 0, 0,
      "accept only the server certificate with this SHA-1, whichever host it names",
      .flag = {"tls-fingerprint", "HASH", GROUP_DATABASE, RULE_REFUSE,

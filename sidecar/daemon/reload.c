@@ -35,8 +35,8 @@
 
 /* Options that change together. */
 #define ENDPOINT_OPTIONS                                                                                     \
-    "endpoints controller_endpoint own_node_first tls tls_ca tls_by_password tls_fingerprint tls_cert "      \
-    "tls_key"
+    "endpoints controller_endpoint own_node_first tls tls_ca tls_by_password tls_proof_for "                 \
+    "tls_fingerprint tls_cert tls_key"
 #define SYNC_OPTIONS "sync sync_exclude sync_key_file"
 
 /* What keeps a changed option from taking effect. */

@@ -1,5 +1,5 @@
 # Workers, statements, answer classes, the client of the loop, and the blocking helper of the verbs.
-db_deps = [dep_dl, dep_jansson, dep_mariadb, dep_threads, util_dep]
+db_deps = [dep_crypto, dep_dl, dep_jansson, dep_mariadb, dep_threads, util_dep]
 libdb = static_library('db',
   'blocking/blocking.c', 'blocking/blocking_request.c', 'blocking/cluster.c', 'blocking/connections.c',
   'blocking/report_read.c',
@@ -8,9 +8,9 @@ libdb = static_library('db',
   'client/route.c', 'client/route_slow.c', 'client/route_stall.c', 'client/route_status.c',
   'client/topology.c', 'client/write_plan.c',
   'link/admission.c', 'link/answer.c', 'link/backoff.c', 'link/endpoint.c',
-  'link/link.c', 'link/local_account.c', 'link/option_files.c', 'link/password_tls.c', 'link/pxc.c',
-  'link/remedy.c', 'link/replication.c', 'link/resolver.c', 'link/schema_age.c', 'link/send.c',
-  'link/session.c', 'link/worker.c',
+  'link/link.c', 'link/local_account.c', 'link/option_files.c', 'link/password_tls.c', 'link/pins.c',
+  'link/proof_account.c', 'link/pxc.c', 'link/remedy.c', 'link/replication.c', 'link/resolver.c',
+  'link/schema_age.c', 'link/send.c', 'link/session.c', 'link/worker.c',
   'facts/crash_loop.c', 'facts/freshness.c',
   'facts/lease_summary.c', 'facts/reason.c', 'facts/sightings.c', 'facts/sync_summary.c', 'sql/conditions.c',
   'sql/cluster_view.c',

@@ -42,6 +42,12 @@ static inline pid_t _Fork(void)
 #define MARIADB_OPT_RESTRICTED_AUTH ((enum mysql_option)7026)
 #endif
 #if !HAVE_TLS_VERIFY_STATUS /* Connector/C 3.4 */
-#define MARIADB_TLS_VERIFY_STATUS ((enum mariadb_value)37)
-#define MARIADB_TLS_VERIFY_TRUST  1
+typedef struct {
+    int version;
+    char *issuer, *subject;
+    char fingerprint[129];
+} MARIADB_X509_INFO; /* its beginning */
+#define MARIADB_TLS_PEER_CERT_INFO ((enum mariadb_value)36)
+#define MARIADB_TLS_VERIFY_STATUS  ((enum mariadb_value)37)
+#define MARIADB_TLS_VERIFY_TRUST   1
 #endif

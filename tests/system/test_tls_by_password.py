@@ -1,10 +1,14 @@
 """tls_by_password: servers with their own certificates, proxies with another one, and what enable writes."""
 
+import base64
 import contextlib
+import hashlib
+import os
 import re
 import subprocess
 import sys
 
+import pymysql
 import pytest
 
 from cluster.certificates import Authority
@@ -12,11 +16,12 @@ from database.installed_schema import drop_schema
 from members.check_report import CheckReport
 from members.member_steps import reload
 from members.own_etc import enable
-from members.sidecars import BUILD, ROOT, UNUSED_PROGRAM, wait_for
+from members.sidecars import BINARY, BUILD, ROOT, UNUSED_PROGRAM, wait_for
 
 pytestmark = [pytest.mark.trixie, pytest.mark.ci]
 
-LONG, SHORT = "p" * 32, "p" * 31
+LONG, OTHER, SHORT = "p" * 32, "o" * 32, "p" * 31
+PROOF = "galera_lease_proof_"
 OLD_CONNECTOR = f"LD_PRELOAD={BUILD}/tests/lib/libold_connector.so"
 ACCOUNTS = "SELECT host FROM mysql.user WHERE user = 'galera_lease'"
 
@@ -39,12 +44,13 @@ def default_servers(lab):
 def member(group, lab):
     """On the first host, and it knows only the two others."""
     (group.dir / "password").write_text(LONG)
-    member = group.add(1, tls=True, tls_by_password=True, user="proven")
+    member = group.add(1, tls=True, tls_by_password=True, tls_proof_for="proven", user="proven")
     use_endpoints(member, *(f"{node.address}:3306" for node in lab.nodes[1:]))
-    group.init()
+    init(member)
     yield member
     group.end()
     lab.nodes[0].query("DROP USER IF EXISTS proven, proven@localhost")
+    drop_proof_accounts(lab.nodes[0])
 
 
 def use_endpoints(member, *endpoints):
@@ -87,11 +93,18 @@ def test_member_leads_over_tls(group, lab, member):
 
 
 @pytest.mark.parametrize(
-    "signer, named",
-    [("self", None), ("unknown", None), ("system", None), ("system", "10.9.9.9")],
-    ids=["self_signed", "unknown_ca", "system_ca", "system_ca_for_other_host"],
+    "signer, named, proof_for",
+    [
+        pytest.param("self", None, "proven", id="self_signed"),
+        pytest.param("unknown", None, "proven", id="unknown_ca"),
+        pytest.param("system", None, "proven", id="system_ca"),
+        pytest.param("system", "10.9.9.9", "proven", id="system_ca_for_other_host"),
+        pytest.param("self", None, "", id="self_signed_alone"),
+        pytest.param("system", None, "", id="system_ca_alone"),
+    ],
 )
-def test_proxy_with_its_own_certificate_gets_no_statement(group, lab, member, signer, named):
+def test_proxy_with_its_own_certificate_gets_no_statement(group, lab, member, signer, named, proof_for):
+    member.options["tls_proof_for"] = proof_for
     authority = Authority(group.dir / "ca", name=signer)
     if signer == "system":
         member.prefix = ["env", f"SSL_CERT_FILE={authority.certificate}"]
@@ -102,12 +115,12 @@ def test_proxy_with_its_own_certificate_gets_no_statement(group, lab, member, si
         refused = member.cli("history", "--timeout", "5s", inside=True)
         assert refused.returncode == 4 and "has not proved its certificate" in refused.stderr, refused.stderr
         if signer == "system" and not named:
-            assert "it is from a CA" in refused.stderr, "the connector did not know this CA"
+            assert "it is from a CA" in refused.stderr
         use_endpoints(member, endpoint, f"{node.address}:3306")
         member.start()
         group.wait_leader(12)
         assert in_use(member) == [f"{node.address}:3306"]
-    assert "statement" not in seen
+    assert set(seen) == {f"login:{proof_accounts(node)[0][0] if proof_for else 'proven'}"}
 
 
 def test_proxy_works_with_tls_ca(group, lab, member):
@@ -157,6 +170,7 @@ def test_only_commands_refuse_a_short_password(group, lab, member):
     assert code == 2 and "needs 32 characters" in output and "systemctl" not in output, output
 
     member.node.query(f"ALTER USER proven IDENTIFIED BY '{SHORT}'")
+    init(member)
     member.start()
     group.wait_leader(10)
     assert CheckReport(member, inside=True).has_finding("WARN", "certificate", "needs 32 characters")
@@ -202,6 +216,299 @@ def test_step_that_check_offers_works(group, lab):
     finally:
         group.end()
         member.node.query("DROP USER IF EXISTS older, older@localhost")
+        drop_proof_accounts(member.node)
+
+
+# ---- the proof account
+
+
+def proof_accounts(node, user="proven"):
+    query = "SELECT User, Host FROM mysql.global_priv WHERE User LIKE %s ORDER BY Host"
+    return node.causal(query, (f"{PROOF}{user}\\_%",))
+
+
+def drop_proof_accounts(node):
+    for account in node.causal("SELECT User, Host FROM mysql.global_priv WHERE User LIKE %s", (PROOF + "%",)):
+        node.query("DROP USER %s@%s", account)
+
+
+def await_accounts(lab):
+    for node in lab.nodes:
+        node.causal("SELECT 1 FROM mysql.global_priv")
+
+
+def init(member, *flags, printed=False):
+    """Returns its warnings."""
+    done = member.cli("init", "--socket", str(member.node.socket), *flags, *["--print-sql"] * printed)
+    assert done.returncode == 0, done.stderr
+    if printed:
+        run_script(member.node, done.stdout, (member.group.dir / "password").read_text())
+    await_accounts(member.group.lab)
+    return done.stderr
+
+
+def run_script(node, script, password):
+    client = "mariadb", "--no-defaults", "--skip-ssl", f"--socket={node.socket}"
+    subprocess.run(client, input=script.replace("<password>", f"'{password}'"), text=True, check=True)
+
+
+def can_log_in(member):
+    return member.cli("history", "--timeout", "10s", inside=True).returncode == 0
+
+
+@contextlib.contextmanager
+def setting(nodes, name, value):
+    for node in nodes:
+        node.query(f"SET GLOBAL {name} = {value}")
+    try:
+        yield
+    finally:
+        for node in nodes:
+            node.query(f"SET GLOBAL {name} = DEFAULT")
+
+
+@contextlib.contextmanager
+def recorded_logins(node):
+    """Yields a function that counts the logins of the users whose names begin with its argument."""
+    log = node.dir / "logins.log"
+    log.unlink(missing_ok=True)
+    with setting([node], "general_log_file", f"'{log}'"), setting([node], "general_log", "ON"):
+        yield lambda user: log.read_text().count(f" Connect\t{user}")
+
+
+@contextlib.contextmanager
+def balancer(group, host, nodes):
+    """Runs on HOST, and passes each connection unchanged to the next of NODES. Yields its endpoint."""
+    endpoint, config = f"{host.address}:3307", group.dir / "haproxy.cfg"
+    servers = "".join(f"server {node.name} {node.address}:3306\n" for node in nodes)
+    config.write_text(f"listen db\nbind {endpoint}\nbalance roundrobin\nmaxconn 100\n{servers}")
+    listening = *host.inside(), "ss", "-Hltn", "sport = 3307"
+    with subprocess.Popen([*host.inside(), "haproxy", "-q", "-db", "-n", "100", "-f", config]) as process:
+        try:
+            wait_for("the balancer", lambda: subprocess.check_output(listening), 10)
+            yield endpoint
+        finally:
+            process.kill()
+
+
+def test_certificate_is_proved_once_until_it_changes(group, lab, member):
+    node = lab.nodes[1]
+    use_endpoints(member, f"{node.address}:3306")
+
+    def reconnect():
+        before = logins("proven@")
+        node.query("KILL CONNECTION USER proven")
+        wait_for("a new login", lambda: logins("proven@") > before, 20)
+        group.wait_leader(20)
+
+    with recorded_logins(node) as logins:
+        member.start()
+        group.wait_leader(10)
+        reconnect()
+        proofs = logins(PROOF)
+        reconnect()
+        assert logins(PROOF) == proofs > 0
+        node.query("FLUSH LOCAL SSL")  # makes a new certificate, as a restart does
+        reconnect()
+        assert logins(PROOF) > proofs
+
+
+def test_other_server_at_a_proved_endpoint_gets_only_the_proof_login(group, lab, member):
+    host, node = lab.nodes[1:]
+    with balancer(group, host, [node]) as endpoint:
+        use_endpoints(member, endpoint)
+        member.start()
+        group.wait_leader(10)
+    with proxy(group, host, host.address, node, Authority(group.dir / "ca", name="self")) as (_, seen):
+        wait_for("the refusal", lambda: "has not proved its certificate" in member.log_text(), 20)
+    assert set(seen) == {f"login:{proof_accounts(node)[0][0]}"}
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_login_works_through_a_balancer(group, lab, member, count):
+    """The connection after a proof reaches another server."""
+    with balancer(group, lab.nodes[1], lab.nodes[:count]) as endpoint:
+        use_endpoints(member, endpoint)
+        assert can_log_in(member)
+
+
+def test_new_password_ends_the_trust_in_a_certificate(group, lab, member):
+    node = lab.nodes[1]
+    use_endpoints(member, f"{node.address}:3306")
+    member.start()
+    group.wait_leader(10)
+    with recorded_logins(node) as logins:
+        (group.dir / "password").write_text(OTHER)
+        init(member, "--change-password")
+        node.query("KILL CONNECTION USER proven")
+        wait_for("a new proof", lambda: logins(proof_accounts(node)[0][0]), 20)
+        group.wait_leader(20)
+
+
+@pytest.mark.parametrize("printed", [False, True])
+def test_proof_account_can_read_nothing_not_even_its_hash(lab, member, printed):
+    """With that hash, a server could prove any certificate."""
+    node = member.node
+    drop_proof_accounts(node)
+    init(member, printed=printed)
+    ((user, host),) = proof_accounts(node)
+    digest = hashlib.sha256(f"galera-lease proof password {LONG}".encode()).digest()
+    password = "Gl-7Pr_4Qf+9" + base64.b64encode(digest).decode()
+    assert user == f"{PROOF}proven_" + hashlib.sha256(f"galera-lease proof name {LONG}".encode()).hexdigest()[:8]
+    assert [row[0].split(" TO ")[0] for row in node.query("SHOW GRANTS FOR %s@%s", (user, host))] == [
+        "GRANT USAGE ON *.*"
+    ]
+    with pymysql.connect(unix_socket=str(node.socket), user=user, password=password) as session:
+        for statement in "SHOW GRANTS", "SHOW CREATE USER", "SELECT 1":
+            with pytest.raises(pymysql.MySQLError, match="1820"):
+                session.cursor().execute(statement)
+    with setting(lab.nodes, "disconnect_on_expired_password", "ON"):
+        assert can_log_in(member)
+
+
+def test_missing_proof_account_is_no_reason_to_log_in_without_it(lab, member):
+    """As after the restore of a dump that has no accounts."""
+    drop_proof_accounts(member.node)
+    await_accounts(lab)
+    with recorded_logins(lab.nodes[1]) as logins:
+        refused = member.cli("history", inside=True)
+        assert logins(PROOF) > 0 and logins("proven@") == 0
+    assert refused.returncode == 4 and "Access denied for the proof account of proven" in refused.stderr
+    assert "galera-lease init" in refused.stderr
+    init(member)
+    assert can_log_in(member)
+
+
+@pytest.mark.parametrize("printed", [False, True])
+def test_init_expires_the_password_again_after_a_load_of_the_accounts(lab, member, printed):
+    unexpired = "WARN", "certificate", "the proof account is not expired"
+    node = member.node
+    dump = "mariadb-dump", "--no-defaults", "--skip-ssl", f"--socket={node.socket}", "--system=users"
+    lines = [line for line in subprocess.check_output(dump, text=True).splitlines() if PROOF in line]
+    drop_proof_accounts(node)
+    run_script(node, "\n".join(lines), "")
+    await_accounts(lab)
+    assert can_log_in(member)
+    assert CheckReport(member, inside=True).has_finding(*unexpired, fix="galera-lease init")
+    assert "proof account" not in init(member, printed=printed)
+    assert not CheckReport(member, inside=True).has_finding(*unexpired)
+    assert "PASSWORD EXPIRE" in node.query("SHOW CREATE USER %s@%s", proof_accounts(node)[0])[0][0]
+
+
+@pytest.mark.parametrize("printed", [False, True])
+def test_proof_accounts_follow_the_hosts_and_the_password(group, lab, member, printed):
+    """Also if a lease without tls_by_password changes it, and for the longest name of a user."""
+    node, user = member.node, "u" * 63
+    pattern = node.address.rsplit(".", 1)[0] + ".%"
+    member.options |= {"user": user, "tls_proof_for": user}
+    member.write_config()
+    local = group.add(1, directory="local", user=user)
+    use_endpoints(local, f"unix:{node.socket}")
+    try:
+        init(member, "--account-host", "10.9.9.9", printed=printed)
+        init(member, "--account-host", pattern, printed=printed)
+        old = proof_accounts(node, user)
+        assert {host for _, host in old} == {pattern, "10.9.9.9"} and can_log_in(member)
+
+        (group.dir / "password").write_text(OTHER)
+        with setting(lab.nodes, "max_password_errors", 2):
+            assert not any(can_log_in(member) for _ in range(3))
+            init(local, "--change-password", printed=printed)
+            assert can_log_in(member)
+        new = proof_accounts(node, user)
+        assert {host for _, host in new} == {pattern, "10.9.9.9", "localhost"}
+        assert len({name for name, _ in new}) == 1 and not set(old) & set(new)
+        assert len(proof_accounts(node)) == 1, "that of another user"
+    finally:
+        node.query("DROP USER IF EXISTS %s@%s, %s@'10.9.9.9', %s@localhost", (user, pattern, user, user))
+
+
+@pytest.mark.parametrize("printed", [False, True])
+def test_proof_account_passes_a_password_plugin(lab, member, printed):
+    drop_proof_accounts(member.node)
+    member.node.query("INSTALL SONAME 'simple_password_check'")
+    try:
+        await_accounts(lab)
+        init(member, printed=printed)
+    finally:
+        member.node.query("UNINSTALL SONAME 'simple_password_check'")
+    assert can_log_in(member) and lab.is_complete()
+
+
+def test_sidecars_account_may_have_another_plugin(lab, member):
+    member.node.query("INSTALL SONAME 'auth_ed25519'")
+    try:
+        member.node.query(f"ALTER USER proven IDENTIFIED VIA ed25519 USING PASSWORD('{LONG}')")
+        drop_proof_accounts(member.node)
+        init(member)
+        assert can_log_in(member)
+    finally:
+        member.node.query("DROP USER proven")
+        member.node.query("UNINSTALL SONAME 'auth_ed25519'")
+
+
+def test_init_never_sets_the_password_of_a_proof_account_again(group, member):
+    """The session that has changed it could read the hash."""
+    node = member.node
+    (account,) = proof_accounts(node)
+    node.query("SET PASSWORD FOR %s@%s = PASSWORD('changed')", account)
+    changed = node.query("SHOW GRANTS FOR %s@%s", account)
+    assert "somebody has set the password of the proof account" in init(member, "--change-password")
+    assert node.query("SHOW GRANTS FOR %s@%s", account) == changed and not can_log_in(member)
+    (group.dir / "password").write_text(OTHER)
+    assert "proof account" not in init(member, "--change-password")
+    assert can_log_in(member) and account not in proof_accounts(node)
+
+
+def test_enable_writes_the_option_once_the_account_exists(group, lab, member):
+    """For a configuration of 0.7.0."""
+    step = "WARN", "certificate", "tls_proof_for does not name proven"
+    written = member.dir / f"etc/{group.lease}.conf"
+    del member.options["tls_proof_for"]
+    member.write_config()
+    drop_proof_accounts(member.node)
+    await_accounts(lab)
+    assert can_log_in(member) and CheckReport(member, inside=True).has_finding(*step, fix="galera-lease init")
+    output = enable(member)[1]
+    assert "systemctl" in output and written.read_text() == member.config.read_text(), output
+    init(member)
+    output = enable(member)[1]
+    assert written.read_text() == member.config.read_text() + 'tls_proof_for = "proven";\n', output
+    member.config.write_text(written.read_text())
+    assert can_log_in(member) and not CheckReport(member, inside=True).has_finding(*step)
+
+
+def test_reload_turns_the_proof_on(group, lab, member):
+    del member.options["tls_proof_for"]
+    use_endpoints(member, *member.endpoints, f"unix:{member.node.socket}")
+    with recorded_logins(lab.nodes[1]) as logins:
+        member.start()
+        group.wait_leader(10)
+        assert logins(PROOF) == 0
+        reload(member, tls_proof_for="proven")
+        wait_for("a proof", lambda: logins(PROOF), 20)
+    assert len(group.observer.spans()) == 1
+
+
+def test_operator_needs_no_proof_account(group, lab, member):
+    """With a copy of the configuration in which only the account is replaced, as in security.md."""
+    member.node.query(f"GRANT SELECT, EXECUTE ON galera_lease.* TO alice IDENTIFIED BY '{LONG}'")
+    try:
+        await_accounts(lab)
+        member.options["user"] = "alice"
+        member.write_config()
+        assert can_log_in(member)
+    finally:
+        member.node.query("DROP USER alice")
+
+
+@pytest.mark.parametrize("proof_for", ["proven", ""])
+def test_login_reads_no_ca_of_the_system(group, member, proof_for):
+    os.mkfifo(group.dir / "cas")  # a reader would wait for ever
+    member.prefix = ["env", f"SSL_CERT_FILE={group.dir}/cas"]
+    member.options["tls_proof_for"] = proof_for
+    member.write_config()
+    assert can_log_in(member)
 
 
 # ---- the first host
@@ -213,6 +520,7 @@ def first_host(group, lab):
     drop_schema(node)
     yield group.add(1)
     node.query("DROP USER IF EXISTS galera_lease, galera_lease@localhost, admin")
+    drop_proof_accounts(node)
     drop_schema(node)
 
 
@@ -231,8 +539,9 @@ def listed_nodes(config):
 
 def test_enable_lists_all_nodes(lab, first_host):
     output, config = enable_first(first_host)
-    assert listed_nodes(config) == [node.address for node in lab.nodes], output
+    assert sorted(listed_nodes(config)) == [node.address for node in lab.nodes], output
     assert "\ntls_by_password = true;" in config and "tls_ca" not in config
+    assert '\ntls_proof_for = "galera_lease";' in config
     assert len((first_host.dir / "etc/password").read_text().strip()) >= 32
 
 
@@ -243,6 +552,20 @@ def test_enable_works_on_a_host_without_a_node(group, lab, first_host):
     output, config = enable_first(first_host, "--endpoint", f"{lab.nodes[1].address}:3306", *login)
     assert sorted(listed_nodes(config)) == [node.address for node in lab.nodes], output
     assert "\ntls_by_password = true;" in config
+
+
+def test_first_login_with_the_account_of_a_dba_follows_a_proof(group, lab, first_host):
+    host, node = lab.nodes[1:]
+    command = BINARY, "init", "--print-sql", "--lease", group.lease
+    run_script(node, subprocess.check_output(command, text=True), LONG)
+    await_accounts(lab)
+    (group.dir / "password").write_text(LONG)
+    login = "--user", "galera_lease", "--password-file", group.dir / "password"
+    with proxy(group, host, host.address, node, Authority(group.dir / "ca", name="self")) as (endpoint, seen):
+        assert enable(first_host, "--command", UNUSED_PROGRAM, "--endpoint", endpoint, *login)[0] == 4
+    assert set(seen) == {f"login:{proof_accounts(node, 'galera_lease')[0][0]}"}
+    output, config = enable_first(first_host, "--endpoint", f"{node.address}:3306", *login)
+    assert len(listed_nodes(config)) == 3 and '\ntls_proof_for = "galera_lease";' in config, output
 
 
 @pytest.mark.parametrize("obstacle", ["Connector/C is older", "fewer than 32", "only from localhost"])
@@ -258,4 +581,4 @@ def test_enable_keeps_to_the_socket_and_says_why(first_host, obstacle):
         node.query(f"CREATE USER galera_lease@localhost IDENTIFIED BY '{LONG}'")
     output, config = enable_first(first_host)
     assert obstacle in output and "tls_by_password" not in config and listed_nodes(config) == [], output
-    assert node.query(ACCOUNTS) == (("localhost",),)
+    assert node.query(ACCOUNTS) == (("localhost",),) and not proof_accounts(node, "galera_lease")

@@ -261,6 +261,26 @@ static void check_expiry(const struct certificate_facts *c, int64_t now, struct 
                  texts_by_use[c->use].effect);
 }
 
+static void check_proof_account(const struct check_facts *facts, struct findings *f)
+{
+    const struct config *c = facts->config;
+
+    if (config_lacks_proof_account(c))
+        findings_add(f, FINDING_WARN, "certificate", c->file,
+                     FORMAT(FINDING_TEXT_SIZE,
+                            advise("once all hosts have this version, run {init}, and then {enable} on each "
+                                   "host. Without enable, write tls_proof_for = \"%s\"; and reload"),
+                            c->user),
+                     "tls_proof_for does not name %s: a fake server gets that account's login before it is "
+                     "refused, and can pass it on",
+                     c->user);
+    FACTS_FOREACH_NODE (n, facts)
+        if (n->server.proof_unexpired)
+            findings_add(f, FINDING_WARN, "certificate", n->endpoint, advise("run {init}"),
+                         "the password of the proof account is not expired, as after the load of a dump: a "
+                         "fake server could read its hash, and then pose as a node");
+}
+
 void check_certificates(const struct check_facts *facts, struct findings *f)
 {
     FACTS_FOREACH_NODE (n, facts) {
@@ -281,4 +301,5 @@ void check_certificates(const struct check_facts *facts, struct findings *f)
                      "with tls_by_password, the password needs %d characters: a fake server can try to guess "
                      "it, and then pose as a node",
                      PASSWORD_TLS_LENGTH_MIN);
+    check_proof_account(facts, f);
 }

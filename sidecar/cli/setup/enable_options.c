@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/print_config.h"
 #include "cli/setup/admin.h"
@@ -428,6 +429,23 @@ int enable_config_edit(struct enable_config *e)
     if (c->floating_ip.count == 0 && given->neighbours.count > 0)
         return output_verb_fail(CLI_USAGE, "enable", "--neighbour has no effect without --floating-ip");
     return text_gives_config(e) ? CLI_OK : refuse_edit(e);
+}
+
+void enable_config_try_set(struct enable_config *e, const char *name, const char *value)
+{
+    static struct config_errors errors;
+    static struct config wanted, loaded;
+    const struct option_row *o = option_find(name);
+    _cleanup_(freep) char *without = e->text ? config_edit_remove(e->text, name) : NULL;
+
+    snprintf(config_field(&wanted, o), o->size, "%s", value);
+    _cleanup_(freep) char *text = without ? config_edit_add(without, &wanted, o) : NULL;
+
+    if (!text || access(e->config->file, W_OK) < 0 ||
+        config_edit_load(text, e->config->file, &loaded, &errors) != 0 || !is_same(&wanted, &loaded, o))
+        return;
+    memcpy(config_field(e->config, o), option_value(&wanted, o), o->size);
+    record_edit(e, o, steal_ptr(text));
 }
 
 static int save_config(void *context)

@@ -41,6 +41,9 @@ struct enable_config {
 /* Changes the configuration, so far only in memory. CLI_OK, or an exit code after a message on stderr. */
 int enable_config_edit(struct enable_config *edit);
 
+/* Also sets the text option @name, for which there is no flag. Does nothing if the file cannot be edited. */
+void enable_config_try_set(struct enable_config *edit, const char *name, const char *value);
+
 /* Logs in to each new endpoint as the sidecar. It must be in the cluster of @db. */
 int enable_config_verify_endpoints(const struct enable_config *edit, struct blocking *db);
 

@@ -113,8 +113,8 @@ static bool print_task_for_other_hosts(const struct enable_result *r)
         printf("\nNext, update each other member. Until then it cannot take over. If it has a configuration "
                "of its own, copy only %s, and give it the same --sync and --sync-exclude.\n",
                r->key_file);
-    else if (r->added[0] && !wordlist_has("endpoints quick_ttl", r->added) && r->lease->has_other_members &&
-             !membership_other_holds(r->lease, c))
+    else if (r->added[0] && !wordlist_has("endpoints quick_ttl tls_proof_for", r->added) &&
+             r->lease->has_other_members && !membership_other_holds(r->lease, c))
         printf("\nNext, update each other member. Until then it takes over without %s.\n", r->added);
     else
         return false;
@@ -135,6 +135,8 @@ void enable_result_print(const struct enable_result *r)
         print_commands_for_other_host(r);
     else if (strcmp(r->added, "endpoints") == 0)
         printf("\nNext, repeat this command on each other member that lacks the node.\n");
+    else if (strcmp(r->added, "tls_proof_for") == 0)
+        printf("\nNext, run this on each other member: galera-lease enable --lease %s\n", c->name);
     else if (strcmp(r->added, "quick_ttl") == 0)
         printf("\nNext, repeat this command on each other member. Then let the leader's sidecar restart:\n"
                "    galera-lease switchover --lease %s\n",

@@ -203,7 +203,7 @@ static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
     if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->given->tls_ca[0]) {
-        s->tls_ca[0] = s->tls_fingerprint[0] = '\0';
+        s->tls_ca[0] = s->tls_fingerprint[0] = s->tls_proof_for[0] = '\0';
         s->tls_by_password = false;
     }
     return CLI_OK;

@@ -327,7 +327,9 @@ static int choose_tls_by_password(const struct cli_options *o, struct blocking *
     const char *obstacle = why_no_tls_by_password(o, db);
 
     s->tls_by_password = !obstacle;
-    if (obstacle)
+    if (!obstacle)
+        strcpy(s->tls_proof_for, SETUP_USER);
+    else
         output_error("warning: the servers' own certificates are not used (tls_by_password): %s", obstacle);
     return session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
 }
@@ -394,6 +396,7 @@ int setup_probe(const struct cli_options *o, struct config *s, struct blocking *
     s->endpoint_count = 1;
     strcpy(login.endpoints[0], s->endpoints[0]);
     login.tls = o->given->tls;
+    strcpy(login.tls_proof_for, SETUP_USER); /* a DBA's script has created its proof account */
     strcpy(login.tls_fingerprint, o->given->tls_fingerprint);
     login.experimental_pxc = o->given->experimental_pxc;
     strcpy(login.tls_ca, o->given->tls_ca);

@@ -13,6 +13,7 @@
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_options.h"
+#include "cli/setup/enable_proof.h"
 #include "cli/setup/enable_reload.h"
 #include "cli/setup/enable_result.h"
 #include "cli/setup/enable_sync.h"
@@ -656,6 +657,8 @@ static int plan_and_run(struct enable *e, json_t *lines)
         r = read_and_verify_lease(e, &plan);
     if (r != CLI_OK)
         return r;
+    if (!e->is_first_host && !o->reload)
+        enable_proof_add_option(&e->edit, e->service.running);
     plan_host(&plan, e);
     if (!plan.refused && !unreadable_any()) {
         warn_about_side_effects(e);

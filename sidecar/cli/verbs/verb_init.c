@@ -370,6 +370,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
     return (struct schema_plan){.lease = c->name,
                                 .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
                                 .sidecar = {.user = c->user},
+                                .proof = c->tls_by_password ? SCHEMA_PROOF_ALWAYS : SCHEMA_PROOF_IF_PRESENT,
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
                                 .replicas_ready = o->replicas_ready,
@@ -392,6 +393,7 @@ static int print_sql_for_new_lease(const struct cli_options *o, const char *name
     struct schema_plan plan = make_plan(o, &config);
 
     plan.sidecar.password = UNKNOWN_PASSWORD;
+    plan.proof = SCHEMA_PROOF_IF_OWN_CERTIFICATE;
     set_account_hosts(o, &config, "%", &plan);
     int r = print_sql(o, &config, &plan);
 

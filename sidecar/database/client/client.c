@@ -394,7 +394,8 @@ struct client *client_free(struct client *client)
 static bool same_tls(const struct endpoint_tls *a, const struct endpoint_tls *b)
 {
     return strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->ca, b->ca) == 0 &&
-           strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0 && a->by_password == b->by_password;
+           strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0 && a->by_password == b->by_password &&
+           strcmp(a->proof_for, b->proof_for) == 0;
 }
 
 size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config)

@@ -35,8 +35,9 @@ struct endpoint_tls {
     char cert[ENDPOINT_PATH_MAX], key[ENDPOINT_PATH_MAX]; /* client certificate; empty: none */
     /* The fingerprint of the server's certificate. If it is empty, the certificate must name the host. */
     char fingerprint[ENDPOINT_FINGERPRINT_SIZE];
-    bool by_password; /* in place of a CA (password_tls.h) */
-    bool is_off;      /* the user has asked for no TLS. With none of the three, other hosts are refused */
+    char proof_for[ENDPOINT_USER_MAX + 1]; /* with by_password, this user has a proof account */
+    bool by_password;                      /* in place of a CA (password_tls.h) */
+    bool is_off; /* the user has asked for no TLS. With none of the three, other hosts are refused */
 };
 
 /* Is @text a SHA-1 fingerprint, as OpenSSL prints it? Connectors before 3.4 know no other hash. */

@@ -1,5 +1,6 @@
 #include "database/link/link.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,11 +10,13 @@
 
 #include "database/link/backoff.h"
 #include "database/link/password_tls.h"
+#include "database/link/pins.h"
 #include "database/link/resolver.h"
 #include "database/link/session.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/compat.h"
+#include "util/format.h"
 #include "util/utf8.h"
 
 void link_init(struct link *link, const struct worker_config *config)
@@ -194,6 +197,7 @@ bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result
 /* ------------------------------------------------------------------ options, TLS and the login */
 
 #define PACKET_MAX   (1024 * 1024UL)
+#define PROOF_ROUNDS 4
 #define SAFE_PLUGINS "mysql_native_password,client_ed25519,parsec"
 
 static bool duplicate_socket(struct link *link)
@@ -375,22 +379,123 @@ static void explain_mysql(const struct link *link, struct worker_result *result)
             "the server is MySQL or Percona XtraDB Cluster, which this configuration does not allow");
 }
 
-static bool handshake(struct link *link, const char *password, bool use_tls, struct worker_result *result)
+static bool send_login(struct link *link, const char *user, const char *password, unsigned long flags,
+                       bool use_tls, struct worker_result *result)
 {
     const struct worker_config *c = link->config;
     bool is_unix = c->endpoint.socket[0] != '\0';
 
     if (use_tls)
         set_tls_options(link);
-    if (!mysql_real_connect(link->mysql, is_unix ? NULL : c->endpoint.host, c->user,
+    if (!mysql_real_connect(link->mysql, is_unix ? NULL : c->endpoint.host, user,
                             password[0] ? password : NULL, NULL, is_unix ? 0 : c->endpoint.port,
-                            is_unix ? c->endpoint.socket : NULL, 0))
+                            is_unix ? c->endpoint.socket : NULL, flags))
         return set_connect_error(link, use_tls, result);
     /* Some connector versions accept a server without TLS despite MYSQL_OPT_SSL_ENFORCE. */
     if (use_tls && !mysql_get_ssl_cipher(link->mysql))
         return link_set_refused(result, WORKER_ERROR_TLS,
                                 "the server does not use TLS, but tls_ca requires it: refused");
-    return !verifies_by_password(c) || password_tls_confirm(link, result);
+    return true;
+}
+
+/* Replaces the connector's handle by a new one for TLS, because each serves for one login. */
+static bool renew_handle(struct link *link, struct worker_result *result)
+{
+    MYSQL *mysql = mysql_init(NULL);
+
+    if (!mysql)
+        return link_set_refused(result, CR_OUT_OF_MEMORY, "out of memory");
+    mysql_close(link->mysql);
+    link->mysql = mysql;
+    set_options(link);
+    restrict_auth(mysql, may_be_mysql(link->config));
+    return link_ignore_error(result);
+}
+
+/* Only `check` reports a proof account that can run statements, so the sidecar sends none. */
+static bool pin_certificate(struct link *link, const struct proof_account *account,
+                            struct worker_result *result)
+{
+    char fingerprint[ENDPOINT_FINGERPRINT_SIZE];
+
+    snprintf(fingerprint, sizeof fingerprint, "%s", password_tls_fingerprint(link));
+    bool unexpired = link->config->for_command && mysql_query(link->mysql, "DO 0") == 0;
+
+    return pins_add(&link->config->endpoint, account, fingerprint, unexpired) ||
+           link_set_refused(result, CR_OUT_OF_MEMORY, "the server's certificate cannot be kept");
+}
+
+/* Logs in as the proof account, and pins the certificate that the server has proved to it. */
+static bool prove_certificate(struct link *link, const struct proof_account *account,
+                              struct worker_result *result)
+{
+    const unsigned long flags = CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS;
+
+    if (renew_handle(link, result) &&
+        send_login(link, account->user, account->password, flags, true, result) &&
+        password_tls_confirm(link, result))
+        return pin_certificate(link, account, result);
+    pins_forget(&link->config->endpoint); /* or each further try would break two handshakes (backoff.h) */
+    /* Another password gives another name. The server refuses that as it would some account of its choice. */
+    if (answer_password_refused(result->error))
+        link_set_refused(result, ER_ACCESS_DENIED_ERROR,
+                         "Access denied for the proof account of %s: the password differs, or init has not "
+                         "created %s",
+                         link->config->user, account->user);
+    return false;
+}
+
+/*
+ * Logs in if the server has a pinned certificate. The connector tests that before it sends the user's name.
+ * CR_SSL_CONNECTION_ERROR: a proof may help.
+ */
+static bool log_in_pinned(struct link *link, const struct proof_account *account, const char *password,
+                          struct worker_result *result)
+{
+    _cleanup_(closep) int fd = pins_open(&link->config->endpoint, account);
+
+    if (fd == -ENOENT)
+        return link_set_refused(result, CR_SSL_CONNECTION_ERROR, "no certificate is proved");
+    if (fd < 0)
+        return link_set_refused(result, CR_OUT_OF_MEMORY, "the proved certificates cannot be listed: %s",
+                                strerror(-fd));
+    if (!renew_handle(link, result))
+        return false;
+    if (mysql_options(link->mysql, MARIADB_OPT_TLS_PEER_FP_LIST, FORMAT(32, "/proc/self/fd/%d", fd)) != 0)
+        return link_set_refused(result, CR_OUT_OF_MEMORY, "out of memory");
+    return send_login(link, link->config->user, password, 0, true, result);
+}
+
+/*
+ * A restarted server has a new certificate, which needs one proof. Behind a load balancer, the next
+ * connection may reach another server. Each round has one proof more, so that we do not always miss the same.
+ */
+static bool log_in_after_proof(struct link *link, const char *password, struct worker_result *result)
+{
+    _cleanup_(proof_account_wipe) struct proof_account account;
+
+    if (!proof_account_derive(link->config->user, password, &account))
+        return link_set_refused(result, CR_OUT_OF_MEMORY, "out of memory");
+    for (unsigned round = 1; !log_in_pinned(link, &account, password, result); round++) {
+        if (result->error != CR_SSL_CONNECTION_ERROR || round > PROOF_ROUNDS)
+            return false;
+        for (unsigned i = 0; i < round; i++)
+            if (!prove_certificate(link, &account, result))
+                return false;
+    }
+    link->facts.proof_unexpired = pins_account_was_unexpired(&link->config->endpoint);
+    return true;
+}
+
+static bool handshake(struct link *link, const char *password, bool use_tls, struct worker_result *result)
+{
+    const struct worker_config *c = link->config;
+
+    if (!verifies_by_password(c))
+        return send_login(link, c->user, password, 0, use_tls, result);
+    if (strcmp(c->tls.proof_for, c->user) == 0)
+        return log_in_after_proof(link, password, result);
+    return send_login(link, c->user, password, 0, true, result) && password_tls_confirm(link, result);
 }
 
 /*
@@ -423,10 +528,12 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     if (!choose_transport(link, password, &use_tls, result) ||
         !backoff_try_begin(link->config, started_ns, &attempt, result))
         return false;
+    password_tls_skip_system_cas(verifies_by_password(link->config));
     bool ok = resolver_begin_connect(link->config, result) && handshake(link, password, use_tls, result);
     uint64_t now_ns = clocks_boot_ns();
 
     resolver_end_connect();
+    password_tls_skip_system_cas(false);
     if (!ok)
         explain_mysql(link, result);
     if (!ok && verifies_by_password(link->config))

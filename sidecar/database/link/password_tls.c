@@ -1,5 +1,8 @@
 #include "database/link/password_tls.h"
 
+#include <dlfcn.h>
+#include <openssl/ssl.h>
+
 #include "database/link/link.h"
 #include "util/compat.h"
 #include "util/utf8.h"
@@ -24,6 +27,22 @@ bool password_tls_may_log_in(const char *password, struct worker_result *result)
                                            "tls_by_password cannot verify the server without a password");
 }
 
+static _Thread_local bool skips_system_cas;
+
+void password_tls_skip_system_cas(bool on)
+{
+    skips_system_cas = on;
+}
+
+int SSL_CTX_set_default_verify_paths(SSL_CTX *ctx)
+{
+    if (skips_system_cas)
+        return 1;
+    int (*real)(SSL_CTX *) = __extension__(int (*)(SSL_CTX *)) dlsym(RTLD_NEXT, __func__);
+
+    return real ? real(ctx) : 0;
+}
+
 /*
  * Accepts only a self-signed certificate: for that, the connector has checked the proof. Connector/C 3.4.10
  * also reports a fault for a certificate of an unknown CA, but it then skips the proof.
@@ -38,6 +57,14 @@ bool password_tls_confirm(struct link *link, struct worker_result *result)
     return link_set_refused(result, WORKER_ERROR_NO_PROOF,
                             "the server has not proved its certificate by the password: it is from a CA, and "
                             "tls_by_password trusts none");
+}
+
+const char *password_tls_fingerprint(struct link *link)
+{
+    MARIADB_X509_INFO *certificate = NULL;
+
+    mariadb_get_infov(link->mysql, MARIADB_TLS_PEER_CERT_INFO, &certificate, 256U);
+    return certificate ? certificate->fingerprint : "";
 }
 
 void password_tls_explain(struct worker_result *result)

@@ -31,8 +31,18 @@ static inline bool password_tls_is_long_enough(const char *password)
 /* Before the login. False: it cannot work, and @result says why. */
 bool password_tls_may_log_in(const char *password, struct worker_result *result);
 
+/*
+ * While this is on, the connector loads no CAs of the system in this thread. We trust none of them, and they
+ * take 3 MB for each connection. No option does that: with a CA of ours, the connector takes no proof. So
+ * password_tls.c overrides a function of OpenSSL. All other calls reach that library.
+ */
+void password_tls_skip_system_cas(bool on);
+
 /* After a login that has succeeded. False: the server has given no proof, and must get no statement. */
 bool password_tls_confirm(struct link *link, struct worker_result *result);
+
+/* The SHA-256 of the server's certificate in hex, or "". It is valid until the next statement. */
+const char *password_tls_fingerprint(struct link *link);
 
 /* After a login that has failed: replaces the connector's errors about the certificate by clearer ones. */
 void password_tls_explain(struct worker_result *result);

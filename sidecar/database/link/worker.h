@@ -102,6 +102,7 @@ struct worker_facts {
     bool limits_connections;      /* this account has a max_user_connections */
     uint32_t max_password_errors; /* 0: the server has no such setting */
     bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link.c) */
+    bool proof_unexpired;         /* the proof account can read its hash (proof_account.h); commands only */
     char version[64];             /* sanitised */
     char cluster_status[32];      /* wsrep_cluster_status, sanitised */
     char node_name[64];           /* wsrep_node_name, sanitised */

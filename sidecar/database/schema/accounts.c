@@ -202,7 +202,7 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
         if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
             return false;
-    return schema_password_others_ready(sink, plan);
+    return schema_password_others_ready(sink, plan) && schema_proof_accounts_ready(sink, plan);
 }
 
 /*
@@ -242,5 +242,7 @@ int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
             r = set_up_account(sink, plan_account(plan, i), roles[i], plan->change_logins);
     if (r == 0)
         r = grant_access(sink, plan);
-    return r == 0 ? schema_password_others_change(sink, plan) : r;
+    if (r == 0)
+        r = schema_password_others_change(sink, plan);
+    return r == 0 ? schema_proof_accounts_set_up(sink, plan) : r;
 }

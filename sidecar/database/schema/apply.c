@@ -310,6 +310,8 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         r = apply_missing(&work, &lock);
     if (r == 0)
         schema_password_others_warn(&sink, plan);
+    if (r == 0)
+        schema_proof_accounts_warn(&sink, plan);
     schema_work_deinit(&work);
     schema_lock_release(&lock);
     int read_failure = sink_require_reads(&sink);

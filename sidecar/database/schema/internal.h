@@ -108,6 +108,7 @@ void schema_password_print_placeholder(const struct sink *sink);
 int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
 /* Sets the account's password or socket login. @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
+int schema_password_create_expired(struct sink *sink, const struct schema_account *account); /* on a server */
 /*
  * These check or change the password of the sidecars' user for all its host patterns, also those of an
  * earlier init. The server may pick any of those accounts at a login, so they need the same password.
@@ -115,6 +116,12 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
 void schema_password_others_warn(const struct sink *sink, const struct schema_plan *plan);
+
+/* proof_accounts.c. They come after the sidecars' accounts. */
+void schema_proof_accounts_print_summary(const struct sink *sink, const struct schema_plan *plan);
+bool schema_proof_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_proof_accounts_set_up(struct sink *sink, const struct schema_plan *plan);
+void schema_proof_accounts_warn(const struct sink *sink, const struct schema_plan *plan);
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);

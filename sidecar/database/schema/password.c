@@ -96,7 +96,7 @@ static int print_other_accounts(struct sink *sink, const struct schema_account *
 
 /* ---- on a server ---- */
 
-static int add_password(struct sink *sink, struct strbuf *s, const char *password)
+static int add_password(struct sink *sink, struct strbuf *s, const char *password, const char *expiry)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char hash[LOGIN_HASH_SIZE];
@@ -108,7 +108,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
         if (!login_hash(sink->server, password, hash))
             return -ENOSYS;
         strbuf_add(s, sink_dialect(sink)->accounts->identified_by_hash, hash);
-        strbuf_add(s, NO_EXPIRY);
+        strbuf_add(s, "%s", expiry);
         return 0;
     }
     if (!sink->sent_password)
@@ -119,11 +119,12 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
     sink->sent_password = true;
     strbuf_add(s, " IDENTIFIED BY ");
     statement_add_quoted(s, password, ENDPOINT_PASSWORD_MAX);
-    strbuf_add(s, NO_EXPIRY);
+    strbuf_add(s, "%s", expiry);
     return 0;
 }
 
-int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account)
+static int set_login(struct sink *sink, const char *verb, const struct schema_account *account,
+                     const char *expiry)
 {
     char sql[1536], step[SCHEMA_STEP_SIZE];
     struct strbuf s;
@@ -138,13 +139,23 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     strbuf_add(&s, "%s '%s'@", verb, account->user);
     statement_add_quoted(&s, account->host, 255);
     if (account->password)
-        r = add_password(sink, &s, account->password);
+        r = add_password(sink, &s, account->password, expiry);
     else
         strbuf_add(&s, "%s", sink_dialect(sink)->accounts->identified_by_socket);
     if (r == 0)
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, step, sql);
     explicit_bzero(sql, sizeof sql);
     return r;
+}
+
+int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account)
+{
+    return set_login(sink, verb, account, NO_EXPIRY);
+}
+
+int schema_password_create_expired(struct sink *sink, const struct schema_account *account)
+{
+    return set_login(sink, "CREATE USER IF NOT EXISTS", account, " PASSWORD EXPIRE");
 }
 
 /* ---- the sidecars' accounts for other host patterns ---- */

@@ -46,6 +46,7 @@ static void print_objects(const struct sink *sink, const struct schema_plan *pla
             count_parts(server, "ROLE "), extra_privileges[server]);
     print_account(sink->file, &plan->sidecar);
     print_account(sink->file, &plan->sidecar_local);
+    schema_proof_accounts_print_summary(sink, plan);
     if (plan->lease)
         fprintf(sink->file, "--   * the row of the lease %s\n", plan->lease);
 }

@@ -21,12 +21,20 @@ struct schema_account {
     const char *password; /* NULL: unix_socket authentication for the OS user of that name */
 };
 
+/* When the sidecars' account gets a proof account (link/proof_account.h). */
+enum schema_proof {
+    SCHEMA_PROOF_IF_PRESENT,         /* only to replace that of an earlier password */
+    SCHEMA_PROOF_IF_OWN_CERTIFICATE, /* for printed SQL: also if the server makes its own certificate */
+    SCHEMA_PROOF_ALWAYS,
+};
+
 struct schema_plan {
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
     /* sidecar_local is a second account for logins on a unix socket, if sidecar.host does not allow those. */
     struct schema_account sidecar, sidecar_local;
     struct schema_account operator_, reader;
+    enum schema_proof proof;
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool replicas_ready; /* the printed script does not stop at a sign of a replica */

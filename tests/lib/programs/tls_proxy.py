@@ -1,9 +1,10 @@
 """tls_proxy.py LISTEN-ADDRESS PORT SERVER-ADDRESS CERTIFICATE KEY: a database proxy that ends TLS.
 
-It presents its own certificate, and passes everything on. It prints "login" for each login that a client
-sends, and "statement" for each statement."""
+It presents its own certificate, and passes everything on. It prints "login:USER" for each login that a
+client sends, and "statement" for each statement."""
 
 import contextlib
+import os
 import select
 import socket
 import ssl
@@ -11,12 +12,17 @@ import sys
 import threading
 
 COM_QUERY = b"\0\3"  # the packet's number, and the command
+USER_OFFSET = 36  # in the packet of a login
 
 address, port, server_address, certificate, key = sys.argv[1:]
 as_server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 as_server.load_cert_chain(certificate, key)
 as_client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 as_client.check_hostname, as_client.verify_mode = False, ssl.CERT_NONE
+
+
+def report(word):
+    os.write(1, f"{word}\n".encode())  # in one piece: there are several threads
 
 
 def read_packet(source):
@@ -27,7 +33,7 @@ def read_packet(source):
 def relay(client, server):
     data = client.recv(1 << 16)
     if data:
-        print("login", flush=True)
+        report("login:" + data[USER_OFFSET:].split(b"\0")[0].decode())
     server.sendall(data)
     for end in client, server:
         end.setblocking(False)  # a session ticket makes a socket readable, and is no data
@@ -36,7 +42,7 @@ def relay(client, server):
             with contextlib.suppress(ssl.SSLWantReadError):
                 data = source.recv(1 << 16)
                 if source is client and data[3:5] == COM_QUERY:
-                    print("statement", flush=True)
+                    report("statement")
                 (server if source is client else client).sendall(data)
             if not data:
                 break
