@@ -30,7 +30,7 @@ NOT_COMMITTED = (
     # These are always rolled back.
     "add_scratch_lease: INSERT INTO galera_lease.lease",
     "add_scratch_lease: INSERT INTO galera_lease.epoch",
-    "database/sql/pulse.c: INSERT INTO galera_lease.'",
+    "pulse: INSERT INTO galera_lease.pulse_",
     "selftest_write: INSERT INTO galera_lease.selftest_guard VALUES",
     "selftest_write: UPDATE galera_lease.selftest_row SET value = operand",
     "selftest_triggers: INSERT INTO galera_lease.lease",
@@ -40,6 +40,8 @@ NOT_COMMITTED = (
     "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce = LEFT",
     # Only if the procedure add_lease is missing.
     "database/schema/sink.c: INSERT INTO galera_lease.lease",
+    # Only with a quick ttl. It is the other renewal, with one more column.
+    "renew_lease: UPDATE galera_lease.lease",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.
@@ -94,6 +96,8 @@ def test_each_write_set_changes_all_tables_that_it_locks(group, member, logging_
     group.init()
     logging_node.query("DROP PROCEDURE galera_lease.log_less")
     writes = c_writes() | script_writes() | mark_procedure_writes(logging_node)
+    # On the previous schema, each of these stands for the same write of a procedure.
+    writes = {name: sql for name, sql in writes.items() if not name.startswith("database/sql/previous.c")}
     with logging_node.connect(database="galera_lease") as connection:
         for sql in CALLS:
             with connection.cursor() as cursor:

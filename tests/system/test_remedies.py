@@ -38,7 +38,7 @@ FAULTS = {
     "no-connections": (altered("WITH MAX_USER_CONNECTIONS -1", NO_LIMITS), "max_user_connections"),
     "no-grant": (statement("REVOKE ALL ON galera_lease.* FROM {account}"), "no schema"),
     "no-execute": (statement("REVOKE EXECUTE ON galera_lease.* FROM {account}"), "EXECUTE"),
-    "no-lease": (statement("DELETE FROM galera_lease.lease_access WHERE account LIKE 'standby%'"), "serve"),
+    "no-lease": (statement("DELETE FROM galera_lease.lease_access WHERE account LIKE 'standby%'"), "no row"),
     "no-claim": (faults.lost_claim, "write_lease"),
     "blocked": (blocked_account, "is blocked"),
     "all-databases": (statement("GRANT SELECT, INSERT ON *.* TO {account}"), "rights on all databases"),

@@ -66,7 +66,7 @@ class Schema:
         for number, lease in enumerate((LEASE, OTHER_LEASE), 1):
             for sql in ROWS:
                 self.query(sql.format(lease=repr(lease), id=number))
-        self.query(f"UPDATE lease SET {state}")
+        self.query(f"UPDATE IGNORE lease SET dump_mark = 0, {state}")
         self.query("COMMIT")
         self.prepared = state, self.rows()
 

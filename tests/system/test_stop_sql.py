@@ -48,6 +48,8 @@ class SidecarView:
                 for row in rows:
                     marks = ", ".join("_binary %s" if isinstance(v, bytes) else "%s" for v in row)
                     self.root.cursor().execute(f"INSERT INTO galera_lease.{table} VALUES ({marks})", row)
+            # That was like the load of a dump.
+            execute(self.root, "UPDATE IGNORE " + ours["lease"].replace("WHERE", "SET dump_mark = 0 WHERE"))
         return passed
 
     def row(self, columns):
@@ -174,5 +176,5 @@ def test_bad_arguments_change_nothing(sidecar_view):
     ]:
         assert message in signal_text(sidecar_view.db, sidecar_view.call_sql(*call))
     for name in ("NULL", "'nosuch'", "'ü'"):
-        assert "no such lease" in signal_text(sidecar_view.db, f"CALL galera_lease.start({name})")
+        assert "no such lease" in signal_text(sidecar_view.root, f"CALL galera_lease.start({name})")
     assert sidecar_view.accepted_writes() == set(WRITES) and sidecar_view.rows("what", "event") == []

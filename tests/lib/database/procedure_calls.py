@@ -33,6 +33,10 @@ CALLS = (
     "CALL drill_switchover('a', 'm2', 1)",
     "UPDATE request SET outcome = 'done' WHERE id = LAST_INSERT_ID()",
     "CALL drill_switchover('a', 'm2', 1)",
+    "CALL unhold('a')",
+    "CALL claim_request('a', LAST_INSERT_ID(), 'm1')",
+    "CALL abandon_requests('a', LAST_INSERT_ID(), 'm1', 'unknown')",
+    "COMMIT",
     "CALL drill_progress('a', 1, 1, 0)",
     "INSERT INTO event (lease, epoch, member, what, at, alarm) VALUES ('a', 1, 'm1', 'rogue', NOW(), TRUE)",
     "INSERT INTO member_detail (lease, member, sidecar, start_result, start_at, edited_files, edited_digest) "
@@ -56,6 +60,7 @@ CALLS = (
     "CALL retire('a', 'm1')",
     "CALL revive('a', 'm1')",
     *write_lease(1),
+    "UPDATE lease SET dump_mark = '' WHERE name = 'a'",
     "CALL raise_epoch('a', 5)",
     "BEGIN",
     "INSERT INTO epoch VALUES ('a', 4)",

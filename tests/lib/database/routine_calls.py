@@ -86,6 +86,7 @@ FOR_SIDECARS = {
 # Entries for the sidecars of any lease. They change no row of a lease.
 FOR_ALL_SIDECARS = {
     "selftest_write": Call("'insert_row', 1, 1, NULL"),
+    "log_less": reads("FALSE"),
     "selftest_triggers": reads(),
     "selftest_record": Call("'passed', '', ''"),
 }
@@ -98,7 +99,6 @@ HARMLESS = {
     "refuse_writes": reads(),
     "list_objects": reads(),
     "request_outcome": reads("11"),
-    "log_less": reads("FALSE"),
     "write_nothing": reads(),
 }
 # They run as their caller. So only an administrator can write through them.
@@ -106,7 +106,7 @@ INTERNAL = {
     "add_lease": Call("'new', 6000"),
     "raise_epoch": Call("{lease}, 9"),
     "move_epoch": Call("{lease}, 9"),
-    "repair_version": Call("{lease}"),
+    "repair_version": Call("{lease}", STOPPED),
     "change_lease": Call("{lease}, " + CLAIM + ", @matches"),
     "obey_bars": Call("{lease}, 'm1', 7, FALSE, TRUE", "stopped_at = NOW()"),
     "add_scratch_lease": Call("'new', {lease}"),
