@@ -2,7 +2,7 @@
 SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION';
 -- only: mysql pxc
 -- This script drops routines and creates them again. Afterwards repeat your own GRANTs on single routines.
--- Roles keep their privileges. Until the script ends, the verbs and file sync can fail.
+-- Grants on the database stay. Until the script ends, the verbs and file sync can fail.
 -- only: mariadb pxc
 -- With RSU, only one node would get the tables and accounts. It would leave the cluster when their rows are
 -- replicated.

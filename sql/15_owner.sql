@@ -11,6 +11,8 @@ CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED WITH caching_s
 -- end only
 -- TRIGGER lets list_objects see the triggers on our tables.
 GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
+-- Without this, other nodes and replicas give the owner a grant on each routine (automatic_sp_privileges).
+GRANT ALTER ROUTINE ON galera_lease.* TO galera_lease_owner@localhost;
 -- only: pxc
 GRANT REPLICATION CLIENT ON *.* TO galera_lease_owner@localhost;
 GRANT SELECT ON performance_schema.replication_applier_global_filters TO galera_lease_owner@localhost;

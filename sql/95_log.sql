@@ -22,5 +22,4 @@ BEGIN
 END$$
 
 DELIMITER ;
-GRANT EXECUTE ON PROCEDURE galera_lease.log_less TO galera_lease_sidecar;
 -- end only

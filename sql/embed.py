@@ -23,8 +23,8 @@ FORMS = [
     ("TABLE", r"CREATE TABLE IF NOT EXISTS galera_lease\.(\w+)", r"TABLE \1"),
     ("INDEX", r"ALTER TABLE \S+ ADD INDEX IF NOT EXISTS (\w+)", r"INDEX \1"),
     ("CODE", r"CREATE OR REPLACE [^.]* (VIEW|PROCEDURE|FUNCTION) galera_lease\.(\w+)", r"\1 \2"),
-    ("ACCOUNT", r"CREATE (USER|ROLE) IF NOT EXISTS (\S+)", r"\1 \2"),
-    ("GRANT", r"GRANT ([^(]*)(?:\([^)]*\) )?(.*)", r"\1\2"),  # without the list of columns
+    ("ACCOUNT", r"CREATE USER IF NOT EXISTS (\S+)", r"USER \1"),
+    ("GRANT", r"GRANT (.*)", r"\1"),
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),
 ]
 SERVERS = ("mariadb", "mysql", "pxc")

@@ -113,6 +113,8 @@ static const struct flag {
      "each asynchronous replica with a filter has the database galera_lease: do not stop for them"},
     {"restored", NULL, GROUP_OTHER, STORE_TRUE, FIELD(restored),
      "the database was restored: raise the epoch above all that can have been used since the backup"},
+    {"confine", "LEASES", GROUP_DATABASE, STORE_TEXT, FIELD(confine),
+     "limit the sidecars' account of an earlier version to these leases, with commas between them"},
     {"long", NULL, GROUP_OTHER, STORE_TRUE, FIELD(long_list), "show all details"},
     {"watch", NULL, GROUP_OTHER, STORE_TRUE, FIELD(watch),
      "repeat until Ctrl-C; --timeout applies to each refresh"},

@@ -43,7 +43,8 @@ struct cli_options {
     struct cli_paths paths;           /* the values of --path, for `files` */
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
-    const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table;
+    const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table,
+        *confine;
     const struct config
         *given; /* the options that flags of enable have set; the others have their defaults */
     const char *const

@@ -338,7 +338,7 @@ static const char *schema_hint(const struct blocking_error *e)
     case ER_TABLEACCESS_DENIED_ERROR:
     case ER_NO_SUCH_TABLE:
         return advise("there is no schema galera_lease here ({init} creates it), one of its tables is "
-                      "missing, or this account may not see it (check its default role): ");
+                      "missing, or this account may not see it (it needs SELECT on galera_lease.*): ");
     default: return "";
     }
 }
@@ -359,8 +359,8 @@ static const char *remedy_for_verb(const struct blocking_error *e)
     /* An account with few privileges gets this error for a missing procedure, too. */
     if (e->error == ER_PROCACCESS_DENIED_ERROR)
         return advise(
-            "use an account with the role galera_lease_operator: galera_lease_reader can only read. "
-            "If this is the sidecars' account, or has that role, the schema is incomplete: "
+            "use an account with EXECUTE on galera_lease.*. A sidecars' account acts only on its own leases. "
+            "If the account should be able to do this, its rows or the schema are incomplete: "
             "run {init} on that node");
     /* A verb prints this for each endpoint, and "can't connect" explains itself. */
     if (e->error == CR_CONNECTION_ERROR || e->error == CR_CONN_HOST_ERROR)

@@ -38,7 +38,7 @@ static const struct cli_verb verbs[] = {
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS ADMIN_FLAGS "start-as-before yes dry-run json", 10, verb_disable,
      "undo enable: the controller moves to another member", .example = "--dry-run"},
-    {"init", QUERY_FLAGS INIT_FLAGS "restored print-sql dialect lease-table", 60, verb_init,
+    {"init", QUERY_FLAGS INIT_FLAGS "restored confine print-sql dialect lease-table", 60, verb_init,
      "create schema, lease row and account; safe to repeat", .example = "--print-sql"},
     {"selftest", QUERY_FLAGS, SELFTEST_LIMIT_S, verb_selftest,
      "prove on scratch rows that this cluster behaves as leases need",

@@ -176,35 +176,6 @@ def test_init_changes_password_only_on_request(group, lab):
     execute(root, "DROP USER shared@localhost")
 
 
-@pytest.mark.mariadb_only("roles that belong to their creator")
-def test_second_administrator_needs_admin_option(group, lab):
-    member = group.add(1)
-    group.init()
-    (group.dir / "dba").write_text("secret\n")
-    (group.dir / "dba").chmod(0o600)
-    root = lab.nodes[0].connect()
-    execute(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
-    execute(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
-    arguments = (
-        "init",
-        "--socket",
-        str(member.node.socket),
-        "--user",
-        "dba2",
-        "--password-file",
-        str(group.dir / "dba"),
-    )
-    done = member.cli(*arguments)
-    assert done.returncode == 0, done.stderr  # nothing is left to grant
-    execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
-    execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
-    done = member.cli(*arguments)
-    assert done.returncode == 1 and "galera_lease_sidecar, and account dba2 may not" in done.stderr
-    execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
-    done = member.cli(*arguments)
-    assert done.returncode == 0, done.stderr
-
-
 @pytest.mark.mariadb_only("an anonymous account")
 @pytest.mark.parametrize("remedy", ["drop", "account-host"])
 def test_init_reports_anonymous_account(group, lab, remedy):

@@ -10,7 +10,7 @@ import pytest
 
 from cluster.extra_servers import PASSWORD
 from database import stored
-from database.installed_schema import REVISION, form_of, revision_of
+from database.installed_schema import REVISION, drop_schema, form_of, revision_of
 from database.sql_session import NO_REFERENCED_ROW, Session
 from faults.db_faults import DDL_COUNT, global_variable
 from faults.failing_reads import LOST, Result
@@ -197,7 +197,7 @@ def test_upgrade_leaves_what_a_new_installation_has(site, printed):
 
     site.init()
     new = installed()
-    site.node.query("DROP DATABASE galera_lease")
+    drop_schema(site.node)
     site.released_init()
     if not site.is_mysql:  # its script cannot search for a user's own grants
         site.node.query("SET GLOBAL automatic_sp_privileges = 0")
@@ -208,6 +208,7 @@ def test_upgrade_leaves_what_a_new_installation_has(site, printed):
     if printed:
         site.run_printed_sql()
     assert ("schema:" in site.init()) == (not printed)
+    site.init("--confine", site.name)
     assert installed() == new
     assert_is_migrated(site)
     assert site.can_claim() and not site.can_claim(by_update=True)
@@ -233,6 +234,7 @@ def test_user_keeps_a_trigger_on_the_lease_table(site):
 
 
 def test_init_removes_what_the_init_of_0_7_0_has_added_again(site):
+    site.released_init()
     site.init()
     site.released_init()
     assert site.can_claim() and "schema: dropped TABLE writer" in site.init()

@@ -77,10 +77,10 @@ class Installation:
         assert "Access denied" not in output and "not allowed to connect" not in output, output
         assert "\nFAIL  endpoint" not in output, output
 
-    def add_account(self, host, login, role=True):
+    def add_account(self, host, login, marked=True):
         self.node.query(f"CREATE USER {self.user}@'{host}' IDENTIFIED {login}")
-        if role:
-            self.node.query(f"GRANT galera_lease_sidecar TO {self.user}@'{host}'")
+        if marked:
+            self.node.query(f"GRANT SELECT, EXECUTE, REFERENCES ON galera_lease.* TO {self.user}@'{host}'")
 
 
 @pytest.fixture
@@ -149,7 +149,7 @@ def test_password_change_skips_unrelated_accounts(installation, printed):
     installation.init()
     with plugin(installation.node, "auth_ed25519"):
         installation.add_account("10.0.0.1", "BY 'old'")
-        installation.add_account("10.0.0.2", "BY 'old'", role=False)
+        installation.add_account("10.0.0.2", "BY 'old'", marked=False)
         installation.add_account("10.0.0.3", "VIA unix_socket")
         installation.add_account("10.0.0.4", "VIA ed25519 USING PASSWORD('old')")
         installation.add_account("10.0.0.5", "VIA unix_socket OR mysql_native_password USING PASSWORD('old')")
@@ -218,9 +218,8 @@ def blind_admin(installation):
     installation.init()
     admin = f"{installation.user}_dba"
     installation.node.query(f"CREATE USER {admin}@localhost")
-    for privilege in ("CREATE USER ON *.*", "UPDATE ON mysql.*", "ALL ON galera_lease.*"):
-        installation.node.query(f"GRANT {privilege} TO {admin}@localhost")
-    installation.node.query(f"GRANT galera_lease_sidecar TO {admin}@localhost WITH ADMIN OPTION")
+    for privilege in "CREATE USER ON *.*", "ALL ON galera_lease.*":
+        installation.node.query(f"GRANT {privilege} TO {admin}@localhost WITH GRANT OPTION")
     yield admin
     installation.node.query(f"DROP USER {admin}@localhost")
 

@@ -181,7 +181,7 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
     )
     lacks = {
         "mariadb": "CREATE USER, SET USER",
-        "mysql": "CREATE USER, SET_ANY_DEFINER, ROLE_ADMIN, SELECT ON *.*",
+        "mysql": "CREATE USER, SET_ANY_DEFINER, SELECT ON *.*",
     }[lab.dialect]
     before = execute(root, DDL_COUNT)
     done = initialized_member.cli(*arguments)

@@ -127,7 +127,7 @@ def test_refusals_advise_what_a_shell_user_can_do(running_group):
     try:
         reader.node.causal("SELECT COUNT(*) FROM galera_lease.lease")
         for verb in ("switchover",), ("stop", "--reason", "test"):
-            assert "do: use an account with the role galera_lease_operator" in reader.cli(*verb).stderr
+            assert "do: use an account with EXECUTE on galera_lease.*" in reader.cli(*verb).stderr
     finally:
         leader.node.query("DROP USER clerk")
 

@@ -30,6 +30,8 @@ void check_host(const struct check_facts *facts, struct findings *f);
  */
 void check_catalogs(const struct check_facts *facts, bool merge, struct findings *f);
 void check_grants(const struct check_facts *facts, const struct node_facts *node, struct findings *f);
+/* Returns how many rights the account lacks. */
+size_t check_previous_grants(const struct check_facts *facts, const struct node_facts *n, struct findings *f);
 
 /* A lagging node, or a pulse that cannot be read. */
 void check_current_stall(const struct check_facts *facts, struct findings *f);

@@ -17,6 +17,7 @@
 #include "database/sql/pulse.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wait.h"
@@ -237,14 +238,39 @@ static void read_grants(struct blocking *db, struct catalog_facts *c)
 {
     _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
 
-    c->granted = schema_granted_parts(blocking_facts(db)->server, grants);
     query_text(db, NODE_ROLE_SQL, c->role, sizeof c->role);
     for (size_t i = 0; grants && i < grants->rows && c->grant_count < FACTS_GRANTS_MAX; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
             utf8_copy(c->grants[c->grant_count++], FACTS_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
-static void read_catalog(struct blocking *db, struct node_facts *n)
+/* Returns the error of the entries' own test, or 0. Other findings report a load, and a missing routine. */
+static unsigned try_access(struct blocking *db, const char *lease, bool as_sidecar,
+                           struct read_failure *failure)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+
+    if (blocking_query(db, false, FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar), &t, &error) == BLOCKING_OK)
+        return 0;
+    if (!answer_absent(error.error) && error.error != ER_SIGNAL_EXCEPTION)
+        keep_first_failure(failure, &error);
+    return error.error ?: CR_UNKNOWN_ERROR;
+}
+
+/* No lease has the name "". */
+static enum lease_access read_access(struct blocking *db, const char *lease, struct read_failure *failure)
+{
+    if (try_access(db, lease, true, failure) == ER_PROCACCESS_DENIED_ERROR)
+        return LEASE_ACCESS_DENIED;
+    switch (try_access(db, "", false, failure)) {
+    case 0: return LEASE_ACCESS_OTHERS_TOO;
+    case ER_PROCACCESS_DENIED_ERROR: return LEASE_ACCESS_CONFINED;
+    default: return LEASE_ACCESS_UNKNOWN;
+    }
+}
+
+static void read_catalog(struct blocking *db, const char *lease, struct node_facts *n)
 {
     struct catalog_facts *c = &n->catalog;
 
@@ -256,6 +282,8 @@ static void read_catalog(struct blocking *db, struct node_facts *n)
     collect_take_failure(db, &c->grants_failure);
     schema_inventory_read(db, &c->schema);
     collect_take_failure(db, &c->schema_failure);
+    if (n->server.schema_age != SCHEMA_AGE_PREVIOUS && !c->schema_failure.text[0])
+        c->access = read_access(db, lease, &c->grants_failure);
 }
 
 static void probe_catalog(void *userdata)
@@ -281,7 +309,7 @@ static void probe_catalog(void *userdata)
     n->server = *blocking_facts(db);
     query_values(db, n, NODE_SETTINGS_SQL);
     collect_take_failure(db, &n->unknown);
-    read_catalog(db, n);
+    read_catalog(db, p->login->config->name, n);
 }
 
 static void probe_node(void *userdata)
@@ -326,7 +354,7 @@ static void probe_node(void *userdata)
     n->blocked = n->unknown.error == ER_LOCK_WAIT_TIMEOUT || n->unknown.error == ER_STATEMENT_TIMEOUT ||
                  n->unknown.error == CR_SERVER_LOST;
     if (!n->blocked)
-        read_catalog(db, n);
+        read_catalog(db, p->login->config->name, n);
     db = blocking_close(db); /* one connection at a time */
     n->lookup_error = find_lookup_error(n->endpoint);
     if (n->freshness.stale_ms > 0)

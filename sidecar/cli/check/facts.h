@@ -76,6 +76,14 @@ struct read_failure {
 };
 
 /* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
+/* On which leases the account may act, as a call has shown. */
+enum lease_access {
+    LEASE_ACCESS_UNKNOWN,
+    LEASE_ACCESS_CONFINED,
+    LEASE_ACCESS_OTHERS_TOO,
+    LEASE_ACCESS_DENIED, /* not on this lease */
+};
+
 struct catalog_facts {
     bool read; /* false: the node's state did not allow it */
     struct read_failure schema_failure, grants_failure;
@@ -83,7 +91,7 @@ struct catalog_facts {
     char role[64];                  /* the active role; empty: none */
     size_t grant_count;
     char grants[FACTS_GRANTS_MAX][FACTS_GRANT_TEXT_MAX];
-    struct schema_part_set granted;
+    enum lease_access access;
 };
 
 struct node_facts {

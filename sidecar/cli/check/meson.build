@@ -1,7 +1,7 @@
 # The parts of `check`: collect_* reads the facts, and the pure check_* turns them into findings.
 libcheck = static_library('check',
   'check.c', 'check_catalogs.c', 'check_cluster.c', 'check_endpoints.c', 'check_grants.c', 'check_host.c',
-  'check_quick.c', 'check_schema.c', 'check_settings.c', 'check_stall.c', 'check_sync.c', 'check_times.c',
+  'check_previous.c', 'check_quick.c', 'check_schema.c', 'check_settings.c', 'check_stall.c', 'check_sync.c', 'check_times.c',
   'check_units.c', 'collect_database.c', 'collect_host.c', 'collect_nodes.c', 'collect_sync.c',
   'collect_units.c', 'facts.c', 'provider.c',
   include_directories: inc_sidecar,

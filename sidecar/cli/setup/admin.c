@@ -229,14 +229,3 @@ int admin_refuse_cluster(const struct blocking *db, const char *accepted)
         "--accept-cluster",
         accepted, blocking_endpoint(db), blocking_facts(db)->cluster);
 }
-
-int admin_refuse_roles(const struct blocking *db)
-{
-    return output_fail(
-        CLI_FAILED,
-        "init must create roles, but Percona XtraDB Cluster %s with validate_password can fail to replicate "
-        "them. The cluster could then evict this node. Nothing was changed\n"
-        "      do: upgrade to 8.4.%d or a later 8.4. Or uninstall validate_password, repeat this command, "
-        "and install it again",
-        blocking_facts(db)->version, VERSION_PXC_ROLES_PATCH);
-}

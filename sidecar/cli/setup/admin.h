@@ -35,6 +35,3 @@ int admin_refuse_short_password(const struct config *config);
 
 /* Prints that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
 int admin_refuse_cluster(const struct blocking *db, const char *accepted);
-
-/* Prints that this node may not replicate new roles, and what to do. Returns CLI_FAILED. */
-int admin_refuse_roles(const struct blocking *db);

@@ -166,21 +166,60 @@ static bool is_called_by_enable(const struct cli_options *o)
     return cli_describes_lease(o);
 }
 
-/* The remedy avoids GRANT: run by the wrong account, a GRANT would take effect only on the other nodes. */
-static int print_role_refusal(int r, const char *role)
+#define NOT_CONFINED "the account was not confined, and nothing was changed: "
+
+/* No remedy is a GRANT of a role: run by the wrong account, it would take effect only on the other nodes. */
+static int print_account_refusal(const struct schema_plan *plan, int r, const char *names)
 {
-    if (r == SCHEMA_ROLE_ORPHANED)
+    const char *user = plan->sidecar.user;
+
+    switch (r) {
+    case SCHEMA_SHARED_NAME:
+        return output_fail(
+            CLI_FAILED,
+            "init would confine all accounts with the name %s to its leases, but these belong to an operator "
+            "or "
+            "administrator: %s. Nothing was changed\n"
+            "      do: give the sidecars a name of their own (user in the configuration), or rename "
+            "those accounts",
+            user, names);
+    case SCHEMA_ROLE_DENIED:
+        return output_fail(
+            CLI_FAILED,
+            "init must %s the role %s of an earlier version, and account %s may not do that. Nothing was "
+            "changed\n"
+            "      do: repeat this as the account that first ran init (--user), or follow \"The roles of "
+            "0.7.0\" in docs/guides/upgrade.md",
+            plan->confine ? "revoke" : "grant", names, admin_user());
+    case SCHEMA_UNKNOWN_LEASES:
+        return output_fail(
+            CLI_FAILED,
+            NOT_CONFINED "the database has no such lease: %s\n"
+                         "      do: correct --confine. SELECT name FROM galera_lease.lease shows all leases",
+            names);
+    case SCHEMA_UNNAMED_LEASES:
+        return output_fail(
+            CLI_FAILED,
+            NOT_CONFINED
+            "it is unknown which account serves these leases, so they could stop: %s\n"
+            "      do: if %s serves one, add it to --confine. For each other one, first run init with "
+            "its own configuration",
+            names, user);
+    case SCHEMA_ROLE_MEMBERS:
+        return output_fail(
+            CLI_FAILED,
+            NOT_CONFINED "a sidecar before 0.8.0 could not lead afterwards: %s\n"
+                         "      do: upgrade each of them, and restart its sidecar. If it will not run again: "
+                         "CALL galera_lease.forget_member('LEASE', 'MEMBER', 'REASON')",
+            names);
+    default:
         return output_fail(CLI_FAILED,
-                           "init must grant the role %s, but no account may do that: the one that created it "
-                           "is gone. Running sidecars are not affected\n"
-                           "      do: follow \"If the installer is gone\" in docs/dba.md, and repeat this",
-                           role);
-    return output_fail(
-        CLI_FAILED,
-        "init must grant the role %s, and account %s may not do that. Running sidecars are not affected\n"
-        "      do: repeat this as the account that first ran init (--user), or follow \"A second "
-        "administrator\" in docs/dba.md",
-        role, admin_user());
+                           NOT_CONFINED "%s could still write to our tables, through your roles: %s\n"
+                                        "      do: once init has upgraded the schema, and no sidecar before "
+                                        "0.8.0 uses the account, revoke "
+                                        "those roles from it. Then repeat this",
+                           user, names);
+    }
 }
 
 static int print_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
@@ -220,8 +259,6 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
                                           : "");
         admin_advise_dba(o);
         return CLI_FAILED;
-    case SCHEMA_ROLE_DENIED:
-    case SCHEMA_ROLE_ORPHANED: return print_role_refusal(r, step);
     case SCHEMA_NOT_REPLICATED:
         return output_fail(CLI_FAILED, "%s: %s. No lease and no account was changed", error->endpoint,
                            error->text);
@@ -295,7 +332,12 @@ static int explain_result(const struct cli_options *o, const struct schema_plan 
 
     switch (r) {
     case SCHEMA_WRONG_CLUSTER: return admin_refuse_cluster(db, step);
-    case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
+    case SCHEMA_SHARED_NAME:
+    case SCHEMA_ROLE_DENIED:
+    case SCHEMA_UNKNOWN_LEASES:
+    case SCHEMA_UNNAMED_LEASES:
+    case SCHEMA_ROLE_MEMBERS:
+    case SCHEMA_WRITES_BY_ROLE: return print_account_refusal(plan, r, step);
     case SCHEMA_PROTECTED:
     case SCHEMA_OLD_MEMBERS:
     case SCHEMA_LEASES_BUSY: return print_migration_refusal(r, step);
@@ -371,6 +413,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
                                 .sidecar = {.user = c->user},
                                 .proof = c->tls_by_password ? SCHEMA_PROOF_ALWAYS : SCHEMA_PROOF_IF_PRESENT,
+                                .confine = o->confine,
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
                                 .replicas_ready = o->replicas_ready,
@@ -457,7 +500,8 @@ static int run(const struct cli_options *o, bool previewed)
     struct schema_plan plan = make_plan(o, &config);
 
     /* Neither enable nor a repair may have to wait until the site is ready for the migration. */
-    plan.keeps_revision = previewed || (!o->restored && (o->accept_cluster || o->change_password));
+    plan.keeps_revision =
+        previewed || (!o->restored && !o->confine && (o->accept_cluster || o->change_password));
     if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
     if (o->change_password && admin_refuse_short_password(&config) != CLI_OK)
@@ -501,6 +545,11 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     if (o->restored && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
+    if (o->confine && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init", "--confine or --print-sql: give one of them");
+    if (o->confine && !schema_confine_list_ok(o->confine))
+        return output_verb_fail(CLI_USAGE, "init",
+                                "--confine: give the names of leases, with commas between them");
     if (o->lease_table && strcmp(o->lease_table, "plain") != 0)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--lease-table: \"%s\" is not plain, the only layout that this version has",

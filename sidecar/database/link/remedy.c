@@ -12,7 +12,7 @@
 #define RUN_INIT "{init} on that node: it recreates what is missing"
 #define RESTORE_GRANTS                                                                                       \
     "{init} on that node: it restores the routines and the account's rights. A person's own account needs "  \
-    "the role galera_lease_operator, or galera_lease_reader for read-only access"
+    "SELECT and EXECUTE on galera_lease.*, or only SELECT to read"
 #define FREE_SPACE                                                                                           \
     "free some space in that node's tmpdir and datadir (SELECT @@tmpdir, @@datadir). With a full disk it "   \
     "answers only some queries, and can block writes on all nodes"

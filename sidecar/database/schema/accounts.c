@@ -1,21 +1,16 @@
 /* Checks and creates the accounts of a schema_plan. */
 #include <string.h>
 
-#include "database/schema/grants.h"
 #include "database/schema/internal.h"
 #include "database/schema/login.h"
 #include "util/cleanup.h"
 
 #define PLAN_ACCOUNTS 4
 
-static const char *const roles[PLAN_ACCOUNTS] = {"galera_lease_sidecar", "galera_lease_sidecar",
-                                                 "galera_lease_operator", "galera_lease_reader"};
+static const enum access_level levels[PLAN_ACCOUNTS] = {ACCESS_SIDECAR, ACCESS_SIDECAR, ACCESS_OPERATOR,
+                                                        ACCESS_READER};
 
-/* REFERENCES allows nothing. It is the mark of a sidecars' account. */
-static const char *const privileges[PLAN_ACCOUNTS] = {
-    "SELECT, EXECUTE, REFERENCES", "SELECT, EXECUTE, REFERENCES", "SELECT, EXECUTE", "SELECT"};
-
-/* The account that gets roles[@index]. */
+/* The account that gets levels[@index]. */
 static const struct schema_account *plan_account(const struct schema_plan *plan, size_t index)
 {
     const struct schema_account *all[PLAN_ACCOUNTS] = {&plan->sidecar, &plan->sidecar_local, &plan->operator_,
@@ -50,6 +45,8 @@ bool schema_plan_ok(const struct schema_plan *plan)
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
         if (!account_is_valid(plan_account(plan, i)))
             return false;
+    if (plan->confine && !(plan->lease && plan->sidecar.user && schema_confine_list_ok(plan->confine)))
+        return false;
     return !plan->lease || (rows_name_ok(plan->lease) && plan->ttl_ms >= 1000 && plan->ttl_ms <= 3600000);
 }
 
@@ -63,17 +60,13 @@ static bool count_is_positive(struct table *table)
     return count > 0;
 }
 
-static bool account_matches(const struct sink *sink, const char *format, const struct schema_account *account,
-                            const char *role)
+/* True if the account serves another purpose: it has privileges, but not as init gives them for @level. */
+static bool is_foreign(const struct sink *sink, const struct schema_account *account, enum access_level level)
 {
     return sink->db &&
-           count_is_positive(blocking_query_or_null(sink->db, format, account->user, account->host, role));
-}
-
-/* True if the account serves another purpose: it has privileges, but init did not give it @role. */
-static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
-{
-    return account_matches(sink, sink_dialect(sink)->accounts->count_foreign, account, role);
+           count_is_positive(blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->count_foreign,
+                                                    account->user, account->host)) &&
+           (level == ACCESS_SIDECAR || !schema_access_is_granted(sink, account, level));
 }
 
 /* True if the login is as configured, or uses a plugin that an administrator chose. */
@@ -86,30 +79,34 @@ static bool login_needs_no_change(const struct sink *sink, const struct schema_a
     return login == LOGIN_SAME || login == LOGIN_OTHER_PLUGIN;
 }
 
-static bool account_needs_no_change(const struct sink *sink, const struct schema_account *account,
-                                    const char *role)
+static bool has_login(const struct sink *sink, const struct schema_account *account, enum access_level level)
 {
-    if (!account->user)
-        return true;
-    return account_matches(sink, sink_dialect(sink)->accounts->count_default_role, account, role) &&
-           (login_needs_no_change(sink, account) || is_foreign(sink, account, role));
+    return !account->user || login_needs_no_change(sink, account) || is_foreign(sink, account, level);
 }
 
-/* Does the account have @role already? We then skip the GRANT, which not every administrator may run. */
-static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
+static bool has_grant(const struct sink *sink, const struct schema_account *account, enum access_level level)
 {
-    return account_matches(sink, sink_dialect(sink)->accounts->count_role, account, role);
+    return !account->user || (sink->on_previous && level == ACCESS_SIDECAR) ||
+           schema_access_is_granted(sink, account, level);
 }
 
-static int set_up_account(struct sink *sink, const struct schema_account *account, const char *role,
-                          bool change_logins)
+/* Until a name is confined, its new accounts are like its old ones: a member of 0.7.0 may log in to each. */
+static bool lacks_role(const struct sink *sink, const struct schema_plan *plan, size_t index)
 {
-    char step[SCHEMA_STEP_SIZE];
+    const struct schema_account *a = plan_account(plan, index);
+
+    return a->user && levels[index] == ACCESS_SIDECAR && !plan->confine &&
+           (sink->on_previous || schema_previous_name_uses_role(sink, a->user)) &&
+           !schema_previous_role_is_default(sink, a);
+}
+
+static int set_login(struct sink *sink, const struct schema_account *account, enum access_level level,
+                     bool change_logins)
+{
     /* Never change the login of an account that serves another purpose, such as root's. */
-    bool change = change_logins && !is_foreign(sink, account, role);
+    bool change = change_logins && !is_foreign(sink, account, level);
     int r = schema_password_print_variables(sink, account);
 
-    snprintf(step, sizeof step, "account %s", account->user);
     if (r == 0 &&
         (sink->file || login_compare_account(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
         r = schema_password_set(sink, "CREATE USER IF NOT EXISTS", account);
@@ -118,12 +115,17 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
      */
     if (r == 0 && change && !login_needs_no_change(sink, account))
         r = schema_password_set(sink, "ALTER USER", account);
-    if (r == 0 && !has_role(sink, account, role))
-        r = sink_runf(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
-    if (r == 0)
-        r = sink_runf(sink, step, sink_dialect(sink)->accounts->set_default_role, role, account->user,
-                      account->host);
     return r;
+}
+
+static int set_up_account(struct sink *sink, const struct schema_plan *plan, size_t index)
+{
+    const struct schema_account *a = plan_account(plan, index);
+    int r = has_login(sink, a, levels[index]) ? 0 : set_login(sink, a, levels[index], plan->change_logins);
+
+    if (r == 0 && lacks_role(sink, plan, index))
+        r = schema_previous_give_role(sink, a);
+    return r == 0 && !has_grant(sink, a, levels[index]) ? schema_access_grant(sink, a, levels[index]) : r;
 }
 
 /* MySQL does not load its plugin for socket logins by default. */
@@ -148,8 +150,8 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
         if (!a->user)
             continue;
         snprintf(sink->step, SCHEMA_STEP_SIZE, "'%.40s'@'%.60s'", a->user, a->host);
-        if (is_foreign(sink, a, roles[i])) {
-            if (a->password)
+        if (is_foreign(sink, a, levels[i])) {
+            if (a->password && !(login_needs_no_change(sink, a) && schema_access_serves(sink, a)))
                 return SCHEMA_FOREIGN_ACCOUNT;
         } else if (!plan->change_logins &&
                    login_compare_account(sink->db, a->user, a->host, a->password) == LOGIN_DIFFERS) {
@@ -161,87 +163,58 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
     return 0;
 }
 
-static bool has_access(const struct sink *sink, const struct schema_plan *plan)
+bool schema_accounts_lack_role(const struct sink *sink, const struct schema_plan *plan)
 {
-    return !plan->sidecar.user || !plan->lease ||
-           (sink->db &&
-            count_is_positive(blocking_query_or_null(
-                sink->db,
-                "SELECT COUNT(*) FROM galera_lease.lease_access WHERE account = '%s' AND lease = '%s'",
-                plan->sidecar.user, plan->lease)));
+    for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
+        if (lacks_role(sink, plan, i))
+            return true;
+    return false;
 }
 
-static int grant_access(struct sink *sink, const struct schema_plan *plan)
+int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan)
 {
-    const char *user = plan->sidecar.user;
-    bool confines = user && !is_foreign(sink, &plan->sidecar, roles[0]);
     int r = 0;
 
-    if (sink->db && blocking_facts(sink->db)->schema_age == SCHEMA_AGE_PREVIOUS && plan->keeps_revision)
-        return 0;
-    if (confines)
-        r = sink_runf(sink, "the account's leases",
-                      "INSERT IGNORE INTO galera_lease.sidecar_account (name) VALUES ('%s')", user);
-    for (size_t i = confines ? 0 : 2; r == 0 && i < PLAN_ACCOUNTS; i++)
-        if (plan_account(plan, i)->user)
-            r = sink_runf(sink, "the accounts' privileges", "GRANT %s ON galera_lease.* TO '%s'@'%s'",
-                          privileges[i], plan_account(plan, i)->user, plan_account(plan, i)->host);
-    if (r != 0 || has_access(sink, plan))
-        return r;
-    return sink_runf(sink, "the account's leases",
-                     "INSERT IGNORE INTO galera_lease.lease_access (account, lease) VALUES ('%s', '%s')",
-                     user, plan->lease);
+    for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
+        if (lacks_role(sink, plan, i))
+            r = schema_previous_check_role(sink, plan_account(plan, i));
+    return r;
 }
 
-bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
+bool schema_accounts_have_rows(const struct sink *sink, const struct schema_plan *plan)
 {
-    bool is_kept = plan->keeps_revision && blocking_facts(sink->db)->schema_age == SCHEMA_AGE_PREVIOUS;
+    return sink->on_previous || (schema_access_follows_marks(sink) && schema_access_rows_ready(sink, plan));
+}
 
-    if (!is_kept && !has_access(sink, plan))
-        return false;
+bool schema_accounts_have_logins(const struct sink *sink, const struct schema_plan *plan)
+{
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
-        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
+        if (!has_login(sink, plan_account(plan, i), levels[i]))
             return false;
     return schema_password_others_ready(sink, plan) && schema_proof_accounts_ready(sink, plan);
 }
 
-/*
- * Checks that our account may grant @role. In MariaDB, that right belongs to the account that created the
- * role, in the first init. A role that does not exist passes, because we will create it.
- */
-int schema_accounts_check_grantable(struct sink *sink, const char *role)
+bool schema_accounts_have_grants(const struct sink *sink, const struct schema_plan *plan)
 {
-    _cleanup_(table_freep) struct table *own =
-        sink->server == SERVER_MARIADB ? NULL : blocking_query_or_null(sink->db, "SHOW GRANTS");
-
-    if (schema_grants_have_privilege("ROLE_ADMIN", NULL, own) ||
-        schema_grants_have_privilege("SUPER", NULL, own) ||
-        !count_is_positive(
-            blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->count_ungrantable, role, role)))
-        return 0;
-    return schema_roles_refuse(sink, role);
+    for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
+        if (!has_grant(sink, plan_account(plan, i), levels[i]))
+            return false;
+    return true;
 }
 
-int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan)
+bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
 {
-    int r = 0;
-
-    for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
-        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]) &&
-            !has_role(sink, plan_account(plan, i), roles[i]))
-            r = schema_accounts_check_grantable(sink, roles[i]);
-    return r;
+    return schema_accounts_have_rows(sink, plan) && schema_accounts_have_logins(sink, plan) &&
+           schema_accounts_have_grants(sink, plan) && !schema_accounts_lack_role(sink, plan);
 }
 
+/* The rows come first: with its grant and no rows, the sidecars' account would be an operator. */
 int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
 {
-    int r = 0;
+    int r = sink->on_previous ? 0 : schema_access_follow_marks(sink) ?: schema_access_add_rows(sink, plan);
 
     for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
-        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
-            r = set_up_account(sink, plan_account(plan, i), roles[i], plan->change_logins);
-    if (r == 0)
-        r = grant_access(sink, plan);
+        r = set_up_account(sink, plan, i);
     if (r == 0)
         r = schema_password_others_change(sink, plan);
     return r == 0 ? schema_proof_accounts_set_up(sink, plan) : r;

@@ -86,7 +86,7 @@ static int create_pulse(struct schema_work *w)
 
     if (r == 0 && w->plan->on_change && lease_row_exists(w->sink, w->plan) &&
         schema_pulse_ready(w->sink, w->plan))
-        w->plan->on_change(w->plan->context, "added the pulse table of this lease, and its privileges");
+        w->plan->on_change(w->plan->context, "added the pulse table of this lease");
     return r;
 }
 
@@ -98,14 +98,15 @@ static int create_offers(struct schema_work *w)
 
     if (r == 0 && w->plan->on_change && lease_row_exists(w->sink, w->plan) &&
         schema_offers_ready(w->sink, w->plan))
-        w->plan->on_change(w->plan->context, "added COLUMN lease.quick_offer, and its privilege");
+        w->plan->on_change(w->plan->context, "added COLUMN lease.quick_offer");
     return r;
 }
 
 /*
  * The lease table is plain before any routine is replaced: our write_lease works on no other. That change
- * fires the old triggers, so it needs their owner, whom a dump lacks. The version and the revision are
- * written last, so the next init completes a partial schema.
+ * fires the old triggers, so it needs their owner, whom a dump lacks. The accounts have their rows before a
+ * routine asks for them. The version and the revision are written last, so the next init completes a partial
+ * schema, and no sidecar calls a new procedure before it may.
  */
 static int update_schema(struct schema_work *w)
 {
@@ -115,11 +116,25 @@ static int update_schema(struct schema_work *w)
         r = schema_work_run(w, SCHEMA_FILE_LOCK, SCHEMA_FILE_OWNER);
     if (r == 0)
         r = schema_layout_make_plain(w);
+    if (r == 0 && w->migrates)
+        r = schema_previous_keep_leases(w->sink);
+    if (r == 0)
+        r = schema_access_follow_marks(w->sink);
     if (r == 0)
         r = schema_work_run(w, SCHEMA_FILE_DIALECT, SCHEMA_FILE_CLUSTER);
     if (r == 0 && w->migrates)
         r = schema_migration_drop_retired(w);
+    if (r == 0 && w->survey.known)
+        r = schema_previous_grant_database(w->sink);
     return r == 0 ? schema_work_record_revision(w) : r;
+}
+
+/* Runs @change, which adds or removes grants on views. Such a grant decides how a view runs (R29.2). */
+static int change_grants(struct schema_work *w, int (*change)(struct schema_work *))
+{
+    int r = schema_work_survey(w) ?: change(w) ?: schema_work_survey(w);
+
+    return r == 0 && schema_work_is_needed(w) ? update_schema(w) : r;
 }
 
 /* Runs under the lock. */
@@ -127,14 +142,20 @@ static int install(struct schema_work *w)
 {
     int r = schema_work_is_needed(w) ? update_schema(w) : 0;
 
+    if (r == 0 && !w->skip_schema && schema_previous_lacks_grants(w))
+        r = change_grants(w, schema_previous_repair_grants);
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
         r = create_pulse(w) ?: create_offers(w);
+    if (r == 0 && !w->skip_schema && w->survey.known)
+        r = schema_previous_grant_lease(w->sink, w->plan);
     if (r == 0)
         r = sink_insert_lease(w->sink, w->plan);
     if (r == 0)
         r = schema_accounts_set_up(w->sink, w->plan);
+    if (r == 0 && w->plan->confine)
+        r = change_grants(w, schema_confine_run);
     /* This comes last, because the server may refuse it, and we may have to reconnect after that error. */
     return r == 0 ? install_log_less(w) : r;
 }
@@ -143,9 +164,10 @@ static bool is_up_to_date(const struct schema_work *w)
 {
     bool schema_ok =
         w->version == SCHEMA_VERSION && !schema_work_is_needed(w) &&
-        (w->skip_schema || (schema_pulse_ready(w->sink, w->plan) && schema_offers_ready(w->sink, w->plan)));
+        (w->skip_schema || (schema_pulse_ready(w->sink, w->plan) && schema_offers_ready(w->sink, w->plan) &&
+                            schema_previous_lease_is_granted(w->sink, w->plan)));
 
-    return schema_ok && !needs_log_less(w) && cluster_is_accepted(w->sink->db) &&
+    return schema_ok && !w->plan->confine && !needs_log_less(w) && cluster_is_accepted(w->sink->db) &&
            lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
 }
 
@@ -217,13 +239,15 @@ static int check_preconditions(struct schema_work *w)
         r = schema_work_survey(w);
     if (r == 0)
         r = schema_work_check_privileges(w);
+    w->sink->on_previous = w->keeps_revision ||
+                           (w->skip_schema && blocking_facts(w->sink->db)->schema_age == SCHEMA_AGE_PREVIOUS);
     if (r == 0 && w->version == SCHEMA_VERSION)
         r = check_lease_privileges(w);
     if (r == 0 && w->migrates && schema_work_is_needed(w))
         r = schema_migration_refuse(w);
-    if (r == 0 && !w->skip_schema && schema_roles_are_unsafe(w->sink->db))
-        r = SCHEMA_ROLES_UNSAFE;
-    return r == 0 ? schema_accounts_check_plan_roles(w->sink, w->plan) : r;
+    if (r == 0 && !w->sink->on_previous)
+        r = w->plan->confine ? schema_confine_refuse(w) : schema_access_check_name(w->sink, w->plan);
+    return r == 0 ? schema_accounts_check_roles(w->sink, w->plan) : r;
 }
 
 /* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */

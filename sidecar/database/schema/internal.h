@@ -19,6 +19,7 @@ struct sink {
     struct schema_lock *lock; /* NULL: none is needed */
     FILE *file;               /* the caller checks ferror() */
     char *step;
+    bool on_previous; /* the schema stays that of 0.7.0, whose accounts have a role and no rows */
     bool hide_passwords;
     bool sent_password; /* a password was sent in clear text */
     void (*warn)(const char *text);
@@ -58,6 +59,13 @@ int sink_runf(struct sink *sink, const char *step, const char *format, ...)
 int sink_run_part(struct sink *sink, const struct schema_part *part);
 int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
+/* Has the first row of @query a value? False for a file, and if we may not read its tables. */
+bool sink_finds(const struct sink *sink, const char *query);
+/* Runs the statements that @query returns, except NULL. For a file it must have one row at most. */
+int sink_run_found(struct sink *sink, const char *step, const char *query);
+#define SINK_EXECUTE_SQL "PREPARE galera_lease_sql FROM @galera_lease_sql; EXECUTE galera_lease_sql"
+/* Calls sink_refuse() if @query has rows. */
+int sink_refuse_found(struct sink *sink, enum schema_result refusal, const char *query);
 /* Lists the first column of @names in sink->step, and returns @refusal. */
 int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal);
 /* Prints a statement that fails with the text of @galera_lease_refusal, if set. It may have no comma. */
@@ -76,19 +84,41 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
  */
 int schema_proof_test_guard(struct sink *sink);
 
-/*
- * roles.c. Prints a statement that stops the script if the server is a Percona XtraDB Cluster that might not
- * replicate CREATE ROLE.
- */
-void schema_roles_print_check(FILE *file);
-/*
- * Reports that we lack the right to grant @role: SCHEMA_ROLE_ORPHANED if all accounts do, else
- * SCHEMA_ROLE_DENIED.
- */
-int schema_roles_refuse(struct sink *sink, const char *role);
-/* Calls schema_roles_refuse() if @sql grants a role and MariaDB would refuse it. Needs no privilege. */
-int schema_roles_check_grant(struct sink *sink, const char *sql);
-void schema_roles_print_grant_check(FILE *file);
+/* access.c */
+enum access_level { ACCESS_READER, ACCESS_OPERATOR, ACCESS_SIDECAR };
+
+int schema_access_check_name(struct sink *sink, const struct schema_plan *plan); /* 0 or SCHEMA_SHARED_NAME */
+/* A script must begin with this: schema_access_add_rows() uses its result. */
+void schema_access_print_refusal(const struct sink *sink, const struct schema_plan *plan);
+/* Do sidecars use this account already? */
+bool schema_access_serves(const struct sink *sink, const struct schema_account *account);
+/* Confines each name that has the mark. */
+bool schema_access_follows_marks(const struct sink *sink);
+int schema_access_follow_marks(struct sink *sink);
+bool schema_access_rows_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_access_add_rows(struct sink *sink, const struct schema_plan *plan);
+int schema_access_add_lease(struct sink *sink, const char *user, const char *lease);
+/* These need the rows. */
+bool schema_access_is_granted(const struct sink *sink, const struct schema_account *account,
+                              enum access_level level);
+int schema_access_grant(struct sink *sink, const struct schema_account *account, enum access_level level);
+
+/* previous.c. Gives each account that can act as a sidecar every lease. Call before a routine is replaced. */
+int schema_previous_keep_leases(struct sink *sink);
+/* Lets those accounts call every routine. Call once each is an entry or INVOKER, and none is retired. */
+int schema_previous_grant_database(struct sink *sink);
+int schema_previous_print_columns(struct sink *sink); /* those that its tables lack */
+void schema_previous_print_grants(const struct sink *sink);
+/* The roles' grants on the pulse table and on the column for offers. */
+bool schema_previous_lease_is_granted(const struct sink *sink, const struct schema_plan *plan);
+int schema_previous_grant_lease(struct sink *sink, const struct schema_plan *plan);
+/* These are about the role galera_lease_sidecar. The last two may return SCHEMA_ROLE_DENIED. */
+bool schema_previous_name_uses_role(const struct sink *sink, const char *user);
+bool schema_previous_role_is_default(const struct sink *sink, const struct schema_account *account);
+int schema_previous_check_role(struct sink *sink, const struct schema_account *account);
+int schema_previous_give_role(struct sink *sink, const struct schema_account *account);
+/* Can init take all roles from @user that let it write? Else SCHEMA_WRITES_BY_ROLE or SCHEMA_ROLE_DENIED. */
+int schema_previous_check_removal(struct sink *sink, const char *user);
 
 /* layout.c. Prints an SQL condition: the lease table is plain. */
 void schema_layout_print_test(FILE *file);
@@ -125,8 +155,12 @@ void schema_proof_accounts_warn(const struct sink *sink, const struct schema_pla
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);
-int schema_accounts_check_grantable(struct sink *sink, const char *role); /* 0 or schema_roles_refuse() */
-int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan);
+/* Does an account lack the role that it needs? */
+bool schema_accounts_lack_role(const struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
+bool schema_accounts_have_rows(const struct sink *sink, const struct schema_plan *plan);
+bool schema_accounts_have_logins(const struct sink *sink, const struct schema_plan *plan);
+bool schema_accounts_have_grants(const struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan);

@@ -1,6 +1,7 @@
 /* What an older schema has that ours lacks: when init must refuse it, and how init removes it (R31). */
 #include <string.h>
 
+#include "database/schema/rights.h"
 #include "database/schema/work.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -95,29 +96,21 @@ int schema_migration_refuse(struct schema_work *w)
 
 /* ---------------------------------------------------------------- the removal */
 
-#define GRANTEE_SQL "' FROM ', QUOTE(User), IF(Host = '', '', CONCAT('@', QUOTE(Host))))"
-
 /*
  * A query for the REVOKE of each privilege on a retired object. Such a privilege can outlast its object, and
  * a dump of the accounts then no longer loads.
  */
-static const char *format_revokes(char buf[static 2048])
+static const char *format_revokes(char ret[static RIGHTS_SQL_SIZE])
 {
+    char routines[1024];
     struct strbuf s;
 
-    strbuf_init(&s, buf, 2048);
-    strbuf_add(&s, "SELECT CONCAT('REVOKE ', REPLACE(REPLACE(CONCAT_WS(',', NULLIF(Table_priv, ''),\n"
-                   "    NULLIF(Column_priv, '')), 'Grant', 'GRANT OPTION'), 'versioning rows', 'HISTORY'),\n"
-                   "    ' ON galera_lease.', Table_name,\n    " GRANTEE_SQL " AS statement\n"
-                   "FROM mysql.tables_priv WHERE Db = 'galera_lease'\n"
-                   "    AND Table_name IN " RETIRED_TABLES_SQL "\n"
-                   "UNION ALL SELECT CONCAT('REVOKE ', REPLACE(Proc_priv, 'Grant', 'GRANT OPTION'),\n"
-                   "    ' ON ', Routine_type, ' galera_lease.', Routine_name,\n    " GRANTEE_SQL "\n"
-                   "FROM mysql.procs_priv WHERE Db = 'galera_lease' AND Routine_name IN (''");
+    strbuf_init(&s, routines, sizeof routines);
+    strbuf_add(&s, "Routine_name IN (''");
     for (size_t i = 0; !starts_with(retired[i], "TABLE "); i++)
         strbuf_add(&s, ",%s'%s'", i % 4 == 0 ? "\n    " : " ", strchr(retired[i], ' ') + 1);
     strbuf_add(&s, ")");
-    return buf;
+    return rights_format_revokes(ret, "Table_name IN " RETIRED_TABLES_SQL, routines);
 }
 
 static int drop(struct sink *sink, const char *object)
@@ -129,15 +122,9 @@ static int drop(struct sink *sink, const char *object)
 
 int schema_migration_drop_retired(struct schema_work *w)
 {
-    _cleanup_(table_freep) struct table *revokes = NULL;
-    static const char step[] = "the privileges on retired objects";
+    int r = sink_run_found(w->sink, "the privileges on retired objects",
+                           format_revokes((char[RIGHTS_SQL_SIZE]){""}));
 
-    strcpy(w->sink->step, step);
-    int r = sink_result(
-        blocking_query(w->sink->db, false, format_revokes((char[2048]){""}), &revokes, w->sink->error));
-
-    for (size_t i = 0; r == 0 && i < revokes->rows; i++)
-        r = sink_run(w->sink, step, table_text(revokes, i, 0));
     for (size_t i = 0; r == 0 && i < ARRAY_SIZE(retired); i++) {
         if (!schema_survey_has_object(&w->survey, retired[i]))
             continue;
@@ -199,9 +186,11 @@ int schema_migration_print_removal(struct sink *sink)
         fprintf(
             sink->file,
             "DELIMITER $$\nFOR g IN (%s)\nDO\n    EXECUTE IMMEDIATE g.statement;\nEND FOR$$\nDELIMITER ;\n",
-            format_revokes((char[2048]){""}));
+            format_revokes((char[RIGHTS_SQL_SIZE]){""}));
     else
-        fputs("REVOKE IF EXISTS SELECT ON galera_lease.writer FROM galera_lease_reader;\n", sink->file);
+        fputs(
+            "REVOKE IF EXISTS SELECT ON galera_lease.writer FROM galera_lease_reader IGNORE UNKNOWN USER;\n",
+            sink->file);
     for (size_t i = 0; r == 0 && i < ARRAY_SIZE(retired); i++)
         r = drop(sink, retired[i]);
     fputs("\n", sink->file);

@@ -23,7 +23,7 @@ enum schema_file {
     SCHEMA_FILE_SELFTEST,
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
-    SCHEMA_FILE_ROLES,
+    SCHEMA_FILE_VERSION,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */
 };
@@ -43,7 +43,7 @@ struct schema_part {
     enum schema_part_kind kind;
     enum schema_file file;
     const char *step;       /* like "10_tables.sql, statement 3" */
-    const char *name;       /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
+    const char *name;       /* like "TABLE lease", "VIEW leader", "PROCEDURE guard" */
     const char *const *sql; /* one statement; on MySQL, SCHEMA_PART_CODE may need several; ends with NULL */
     /*
      * For a procedure that must always exist: the SHA-256 of its body, else NULL. init does not drop and

@@ -24,7 +24,7 @@ static unsigned count_parts(enum server server, const char *kind)
 static void print_account(FILE *file, const struct schema_account *account)
 {
     if (account->user)
-        fprintf(file, "--   * the sidecars' account '%s'@'%s', with the role galera_lease_sidecar\n",
+        fprintf(file, "--   * the sidecars' account '%s'@'%s', which may read it and act on its leases\n",
                 account->user, account->host);
 }
 
@@ -38,12 +38,10 @@ static void print_objects(const struct sink *sink, const struct schema_plan *pla
 
     fprintf(sink->file,
             "--   * the database galera_lease: %u tables, %u views and %u routines\n"
-            "--   * %u roles, galera_lease_*, with privileges only in that database\n"
             "--   * the locked account galera_lease_owner@localhost, which is the definer.\n"
             "--     Outside that database it gets %s\n",
             count_parts(server, "TABLE ") + !schema_pulse_ready(sink, plan), count_parts(server, "VIEW "),
-            count_parts(server, "PROCEDURE ") + count_parts(server, "FUNCTION "),
-            count_parts(server, "ROLE "), extra_privileges[server]);
+            count_parts(server, "PROCEDURE ") + count_parts(server, "FUNCTION "), extra_privileges[server]);
     print_account(sink->file, &plan->sidecar);
     print_account(sink->file, &plan->sidecar_local);
     schema_proof_accounts_print_summary(sink, plan);
@@ -62,8 +60,6 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
     print_objects(sink, plan);
     fprintf(file, "-- It touches none of your tables. An existing account %s.\n",
             plan->change_logins ? "of the sidecars gets the new login" : "keeps its password");
-    if (sink->server == SERVER_MARIADB)
-        fputs("-- A dump with --system=users then needs the database galera_lease, with --routines.\n", file);
     fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n--\n",
           file);
     fputs("-- First run this on each asynchronous replica that has a replication filter, or it may stop:\n",
@@ -141,13 +137,33 @@ static int print_file(FILE *file, enum server server, enum schema_file index)
     return 0;
 }
 
+/* It has the order of update_schema() in apply.c. */
+static int print_schema(struct sink *sink)
+{
+    int r = 0;
+
+    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++) {
+        r = print_file(sink->file, sink->server, i);
+        if (r != 0 || i != SCHEMA_FILE_OWNER)
+            continue;
+        fputs("-- For an upgrade: new columns. Each account that can act as a sidecar keeps every lease.\n",
+              sink->file);
+        r = schema_previous_print_columns(sink) ?: schema_previous_keep_leases(sink) ?: schema_access_follow_marks(sink);
+    }
+    if (r == 0)
+        r = schema_migration_print_removal(sink);
+    schema_previous_print_grants(sink);
+    fputs("SET SESSION group_concat_max_len = 1048576;\n", sink->file);
+    return r == 0 ? schema_previous_grant_database(sink) : r;
+}
+
 static int print_lease_and_accounts(struct sink *sink, const struct schema_plan *plan)
 {
     fputs("-- the lease and the accounts\n", sink->file);
     int r = sink_insert_lease(sink, plan);
 
     if (r == 0)
-        r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan);
+        r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan) ?: schema_previous_grant_lease(sink, plan);
     if (r == 0)
         r = schema_accounts_set_up(sink, plan);
     fputs("\n", sink->file);
@@ -159,23 +175,17 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 {
     struct blocking_error error = {0};
     struct sink sink = {.server = server, .error = &error, .file = file, .hide_passwords = hide_passwords};
-    int r = 0;
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
     print_summary(&sink, plan);
     print_replica_stop(&sink, plan);
     schema_migration_print_refusals(&sink);
-    if (server == SERVER_MARIADB)
-        schema_roles_print_grant_check(file);
-    if (server == SERVER_PXC)
-        schema_roles_print_check(file);
+    schema_access_print_refusal(&sink, plan);
     if (hide_passwords && plan->sidecar.password)
         schema_password_print_placeholder(&sink);
-    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
-        r = print_file(file, server, i);
-    if (r == 0)
-        r = schema_migration_print_removal(&sink);
+    int r = print_schema(&sink);
+
     if (r == 0)
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)

@@ -13,7 +13,8 @@
 #include "database/blocking/blocking.h"
 #include "database/sql/version.h"
 
-#define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
+#define SCHEMA_STEP_SIZE   384 /* also holds the list of all privileges that init needs */
+#define SCHEMA_CONFINE_MAX 8192
 
 struct schema_account {
     const char *user;     /* NULL: none is created */
@@ -35,6 +36,8 @@ struct schema_plan {
     struct schema_account sidecar, sidecar_local;
     struct schema_account operator_, reader;
     enum schema_proof proof;
+    /* Confine the sidecars' account to its leases, and to these, which commas separate. Not for printing. */
+    const char *confine;
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool replicas_ready; /* the printed script does not stop at a sign of a replica */
@@ -59,9 +62,12 @@ enum schema_result {
     SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
     SCHEMA_NO_SUPER,        /* the same, and SUPER is among them */
-    SCHEMA_ROLE_DENIED,     /* our account lacks the right to grant the role that @ret_step names */
-    SCHEMA_ROLE_ORPHANED,   /* no account at all has the right to grant that role */
-    SCHEMA_ROLES_UNSAFE,    /* this Percona XtraDB Cluster node might not replicate CREATE ROLE */
+    SCHEMA_SHARED_NAME,     /* the operators in @ret_step have the user name of the sidecars */
+    SCHEMA_ROLE_DENIED,     /* our account may not grant or revoke the role that @ret_step names */
+    SCHEMA_UNKNOWN_LEASES,  /* to confine: the leases in @ret_step do not exist */
+    SCHEMA_UNNAMED_LEASES,  /* to confine: the leases in @ret_step would have no account */
+    SCHEMA_ROLE_MEMBERS,    /* to confine: @ret_step names listed members before 0.8.0 */
+    SCHEMA_WRITES_BY_ROLE,  /* to confine: the account writes through the user's roles in @ret_step */
     SCHEMA_PROTECTED,       /* @ret_step names protected tables, or their writers */
     SCHEMA_OLD_MEMBERS,     /* @ret_step names listed members before 0.7.0 */
     SCHEMA_LEASES_BUSY,     /* the lease table has triggers, and @ret_step names leases that may be in use */
@@ -71,11 +77,8 @@ enum schema_result {
     SCHEMA_BAD_PLAN,        /* a name, user, host or password is invalid */
 };
 
-/*
- * Would init create a role that this node might not replicate? The answer is valid only if
- * blocking_failed_read() reports no failed query afterwards.
- */
-bool schema_roles_are_unsafe(struct blocking *db);
+/* Is this a valid schema_plan.confine? */
+bool schema_confine_list_ok(const char *leases);
 
 /* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
 int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);

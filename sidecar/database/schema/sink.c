@@ -4,6 +4,7 @@
 
 #include "database/schema/internal.h"
 #include "database/sql/statement.h"
+#include "util/cleanup.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
@@ -28,6 +29,20 @@ int sink_refuse(struct sink *sink, const struct table *names, enum schema_result
         strbuf_append_item(sink->step, SCHEMA_STEP_SIZE, table_text(names, i, 0));
     utf8_sanitise(sink->step);
     return (int)refusal;
+}
+
+int sink_refuse_found(struct sink *sink, enum schema_result refusal, const char *query)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(sink->db, "%s", query);
+
+    return t && t->rows > 0 ? sink_refuse(sink, t, refusal) : 0;
+}
+
+bool sink_finds(const struct sink *sink, const char *query)
+{
+    _cleanup_(table_freep) struct table *t = sink->db ? blocking_query_or_null(sink->db, "%s", query) : NULL;
+
+    return table_text(t, 0, 0)[0] != '\0';
 }
 
 int sink_require_reads(struct sink *sink)
@@ -57,12 +72,8 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
         fprintf(sink->file, "%s;\n", sql);
         return 0;
     }
-    int refusal = schema_roles_check_grant(sink, sql);
-
     if (sink_require_reads(sink) != 0)
         return SCHEMA_FAILED;
-    if (refusal != 0)
-        return refusal;
     utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
         int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;
@@ -96,6 +107,22 @@ int sink_runf(struct sink *sink, const char *step, const char *format, ...)
 
     va_end(args);
     return r < 0 ? r : sink_run(sink, step, sql);
+}
+
+int sink_run_found(struct sink *sink, const char *step, const char *query)
+{
+    if (sink->file)
+        return sink_runf(sink, step, "SET @galera_lease_sql = COALESCE((%s), 'DO 0');\n" SINK_EXECUTE_SQL,
+                         query);
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
+    int r = sink_result(blocking_query(sink->db, false, query, &t, sink->error));
+
+    for (size_t i = 0; r == 0 && i < t->rows; i++)
+        if (table_text(t, i, 0)[0])
+            r = sink_run(sink, step, table_text(t, i, 0));
+    return r;
 }
 
 int sink_run_part(struct sink *sink, const struct schema_part *part)

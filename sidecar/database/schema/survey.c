@@ -33,21 +33,21 @@
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
     "'galera_lease'" EXCEPT_PULSE_TABLES
 
-static const char *const grantees[SCHEMA_GRANTEES] = {"galera_lease_owner@localhost", "galera_lease_reader",
-                                                      "galera_lease_operator", "galera_lease_sidecar",
-                                                      "galera_lease_controller"};
+static int read_grants(struct blocking *db, const char *grantee, struct table **ret,
+                       struct blocking_error *error)
+{
+    int r = blocking_query(db, false, FORMAT(96, "SHOW GRANTS FOR %s", grantee), ret, error);
+
+    return r == BLOCKING_FAILED && error->error == ER_NONEXISTING_GRANT ? BLOCKING_OK : r;
+}
 
 static int survey_grants(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
-    char sql[96];
+    int r = read_grants(db, "galera_lease_owner@localhost", &ret->owner_grants, error);
 
-    for (size_t i = 0; i < SCHEMA_GRANTEES; i++) {
-        snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", grantees[i]);
-        int r = blocking_query(db, false, sql, &ret->grants[i], error);
-        if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ER_NONEXISTING_GRANT))
-            return r;
-    }
-    return BLOCKING_OK;
+    for (size_t i = 0; r == BLOCKING_OK && i < SCHEMA_ROLES; i++)
+        r = read_grants(db, schema_previous_roles[i], &ret->role_grants[i], error);
+    return r;
 }
 
 /*
@@ -109,8 +109,9 @@ void schema_survey_deinit(struct schema_survey *s)
     table_free(s->objects);
     table_free(s->columns);
     table_free(s->code);
-    for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
-        table_free(s->grants[i]);
+    table_free(s->owner_grants);
+    for (size_t i = 0; i < SCHEMA_ROLES; i++)
+        table_free(s->role_grants[i]);
     *s = (struct schema_survey){0};
 }
 
@@ -187,10 +188,7 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *s, c
     case SCHEMA_PART_INDEX:
     case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
-        for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
-            if (schema_grants_cover_statement(part->sql[0], s->grants[i]))
-                return SCHEMA_PRESENT;
-        return SCHEMA_MISSING;
+        return schema_grants_cover_statement(part->sql[0], s->owner_grants) ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_SESSION:
     case SCHEMA_PART_DATABASE:
     case SCHEMA_PART_ROWS: break;
@@ -275,7 +273,7 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
     _cleanup_(table_freep) struct table *code =
         blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
     uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
-    /* The previous schema has all our parts, in its own texts. */
+    /* The previous schema has most of our parts, in its own texts. */
     bool is_previous = blocking_facts(db)->schema_age == SCHEMA_AGE_PREVIOUS;
 
     *ret = (struct schema_inventory){.known = objects && code,
@@ -285,7 +283,7 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
     read_checksums(blocking_facts(db)->server, objects, ret->checksums);
     ret->revision = revision;
     SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
-        if (part->file == SCHEMA_FILE_LOG ||
+        if (part->file == SCHEMA_FILE_LOG || (is_previous && !schema_previous_has_part(part, code)) ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
         if (!schema_names_have(objects, part->name)) {
@@ -307,14 +305,4 @@ void schema_inventory_read(struct blocking *db, struct schema_inventory *ret)
         clocks_sleep(LIST_PAUSE_NS);
         read_report(db, ret);
     }
-}
-
-struct schema_part_set schema_granted_parts(enum server server, const struct table *grants)
-{
-    struct schema_part_set granted = {.server = server};
-
-    SCHEMA_FOREACH_PART (part, server)
-        if (part->kind == SCHEMA_PART_GRANT && schema_grants_cover_statement(part->sql[0], grants))
-            schema_part_set_add(&granted, part);
-    return granted;
 }

@@ -8,7 +8,7 @@
 #include "database/schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128
-#define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
+#define SCHEMA_ROLES     4
 
 /* The CHECK by which the lease table refuses a claim by UPDATE (R31). */
 #define SCHEMA_CLAIM_BLOCK "claim_needs_galera_lease_0_5_0"
@@ -18,7 +18,8 @@ struct schema_survey {
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
     struct table *code;    /* the table schema_code: the revision and hashes recorded for each object */
-    struct table *grants[SCHEMA_GRANTEES];
+    struct table *owner_grants;
+    struct table *role_grants[SCHEMA_ROLES]; /* like schema_previous_roles. NULL: it does not exist */
 };
 
 enum schema_part_state {
@@ -97,5 +98,8 @@ struct schema_inventory {
 
 void schema_inventory_read(struct blocking *db, struct schema_inventory *ret);
 
-/* Our GRANT statements that these lines of SHOW GRANTS cover. */
-struct schema_part_set schema_granted_parts(enum server server, const struct table *grants);
+/* previous.c. The roles that releases up to 0.7.0 have created. */
+extern const char *const schema_previous_roles[SCHEMA_ROLES];
+
+/* Does the schema of 0.7.0 have this part of ours? @code: the rows of its table schema_code. */
+bool schema_previous_has_part(const struct schema_part *part, const struct table *code);

@@ -12,7 +12,7 @@
 
 /* Lists the privileges that sql/ needs and that the account and its active role lack. Returns the refusal. */
 static int list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
-                                   bool drops_triggers, char *buf, size_t size)
+                                   bool drops_triggers, bool confines, char *buf, size_t size)
 {
     bool mysql = server != SERVER_MARIADB, pxc = server == SERVER_PXC;
     bool super_defines = table_equals(facts, 0, 0, "1"), exists = table_equals(facts, 0, 2, "1");
@@ -37,11 +37,10 @@ static int list_missing_privileges(enum server server, const struct table *grant
         {dialect_of(server)->schema->definer_privilege, NULL, !super_defines || !has_super},
         {"SUPER", NULL, needs_super},
         {"TRIGGER", ours, true},
-        {"UPDATE", "mysql", !exists && !mysql}, /* for SET DEFAULT ROLE on a new account */
+        {"UPDATE", "mysql", confines && !mysql}, /* for SET DEFAULT ROLE NONE */
         {"EXECUTE", ours, true},
         {"INDEX", ours, mysql},
-        {"REFERENCES", ours, mysql},
-        {"ROLE_ADMIN", NULL, mysql && !has_super},
+        {"REFERENCES", ours, mysql || !exists || confines},
         {"SELECT", "*", mysql}, /* to read the routines whose definer is galera_lease_owner */
         {"SHOW VIEW", ours, mysql},
         {"UPDATE", ours, true},
@@ -68,16 +67,13 @@ int schema_work_survey(struct schema_work *w)
 
     if (r != BLOCKING_OK)
         return sink_result(r);
-    w->parts_missing = w->parts_differ = w->needs_log_less = false;
-    w->role_to_grant[0] = '\0';
+    w->parts_missing = schema_previous_lacks_grants(w);
+    w->parts_differ = w->needs_log_less = false;
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     SCHEMA_FOREACH_PART (part, w->sink->server) {
         enum schema_part_state need = schema_survey_part_state(&w->survey, part);
 
-        if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
-            snprintf(w->role_to_grant, sizeof w->role_to_grant, "%.*s", (int)strcspn(part->name, " "),
-                     part->name);
         if (part->file == SCHEMA_FILE_LOG) {
             w->needs_log_less |= need != SCHEMA_PRESENT && !w->skip_schema;
         } else {
@@ -86,8 +82,8 @@ int schema_work_survey(struct schema_work *w)
         }
     }
     w->migrates = schema_migration_is_needed(w);
-    w->keeps_revision = w->plan->keeps_revision && !w->parts_missing && schema_layout_ready(w) &&
-                        blocking_facts(w->sink->db)->schema_age == SCHEMA_AGE_PREVIOUS;
+    w->is_previous = schema_previous_is_complete(w);
+    w->keeps_revision = w->plan->keeps_revision && w->is_previous;
     return 0;
 }
 
@@ -127,36 +123,32 @@ int schema_work_check_privileges(struct schema_work *w)
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
     bool is_unusable = schema_age_is_unusable(blocking_facts(w->sink->db)->schema_age);
 
-    if (!w->survey.known && is_unusable) {
+    if (!w->survey.known && (is_unusable || w->plan->confine)) {
         strcpy(w->sink->step, "SELECT ON mysql.*");
         return SCHEMA_NO_PRIVILEGE;
     }
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
-    bool grants_role = w->role_to_grant[0] && !w->skip_schema;
-    int r = grants_role ? schema_accounts_check_grantable(w->sink, w->role_to_grant) : 0;
-
-    if (r != 0)
-        return r;
-    if (!schema_work_is_needed(w))
+    if (!schema_work_is_needed(w) && !w->plan->confine)
         return 0;
     grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
     facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
     if (!grants || !facts)
         return sink_require_reads(w->sink);
-    r = list_missing_privileges(w->sink->server, grants, facts, schema_layout_has_triggers(w), w->sink->step,
-                                SCHEMA_STEP_SIZE);
+    int r = list_missing_privileges(w->sink->server, grants, facts, schema_layout_has_triggers(w),
+                                    w->plan->confine, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
-    if (w->parts_missing || is_unusable || schema_layout_must_change(w))
+    if ((w->parts_missing && !w->is_previous) || is_unusable || w->plan->confine ||
+        schema_layout_must_change(w))
         return r;
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
 }
 
-/* May the account insert into the lease table? A grant on that table alone counts, too. */
-static bool may_insert_lease(const struct table *grants)
+/* A grant on that table alone counts, too. */
+static bool may_insert(const struct table *grants, const char *table)
 {
     char object[GRANT_OBJECT_SIZE];
 
@@ -164,7 +156,7 @@ static bool may_insert_lease(const struct table *grants)
         const char *line = table_text(grants, i, 0);
         enum grant_scope scope = schema_grant_scope(line, object);
 
-        if ((scope >= GRANT_ON_SCHEMA || strcmp(object, "lease") == 0) &&
+        if ((scope >= GRANT_ON_SCHEMA || strcmp(object, table) == 0) &&
             schema_grant_includes(line, "INSERT", "name"))
             return true;
     }
@@ -173,22 +165,31 @@ static bool may_insert_lease(const struct table *grants)
 
 int schema_work_check_lease_privileges(struct schema_work *w, bool lease_exists)
 {
-    bool accounts_ready = schema_accounts_ready(w->sink, w->plan);
+    static const char *const to_grant[] = {"EXECUTE", "GRANT OPTION", "REFERENCES", "SELECT"};
+    bool has_rows = schema_accounts_have_rows(w->sink, w->plan);
+    bool has_logins = schema_accounts_have_logins(w->sink, w->plan);
+    /* The migration gives an existing account its grant, which needs no REFERENCES. */
+    bool has_grants = (w->migrates && has_logins) || schema_accounts_have_grants(w->sink, w->plan);
+    bool lacks_role = schema_accounts_lack_role(w->sink, w->plan);
     char *missing = w->sink->step;
 
-    if (lease_exists && accounts_ready)
+    if (lease_exists && has_rows && has_logins && has_grants && !lacks_role)
         return 0;
     _cleanup_(table_freep) struct table *grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
 
     if (!grants)
         return sink_require_reads(w->sink);
     missing[0] = '\0';
-    if (w->plan->lease && !may_insert_lease(grants))
+    if ((w->plan->lease && !may_insert(grants, "lease")) ||
+        (!has_rows && !may_insert(grants, "lease_access")))
         strbuf_append_item(missing, SCHEMA_STEP_SIZE, "INSERT");
-    if (!accounts_ready && !schema_grants_have_privilege("CREATE USER", NULL, grants) &&
+    if (!has_logins && !schema_grants_have_privilege("CREATE USER", NULL, grants) &&
         !schema_grants_have_privilege("INSERT", "mysql", grants))
         strbuf_append_item(missing, SCHEMA_STEP_SIZE, "CREATE USER");
-    if (!accounts_ready && w->sink->server == SERVER_MARIADB &&
+    for (size_t i = 0; !has_grants && i < ARRAY_SIZE(to_grant); i++)
+        if (!schema_grants_have_privilege(to_grant[i], "galera_lease", grants))
+            strbuf_append_item(missing, SCHEMA_STEP_SIZE, to_grant[i]);
+    if (lacks_role && w->sink->server == SERVER_MARIADB &&
         !schema_grants_have_privilege("UPDATE", "mysql", grants))
         strbuf_append_item(missing, SCHEMA_STEP_SIZE, "UPDATE ON mysql.*");
     return missing[0] ? SCHEMA_NO_PRIVILEGE : 0;

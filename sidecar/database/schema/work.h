@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Finds and runs the schema statements that init needs. Only for apply.c, layout.c and migration.c.
+ * Finds and runs the schema statements that init needs. Only for the files of this folder.
  *
  * *Code* means views and routines.
  */
@@ -13,12 +13,12 @@ struct schema_work {
     uint64_t version; /* of the tables; set by the caller */
 
     struct schema_survey survey;
-    bool parts_missing;     /* a required part is not there */
-    bool parts_differ;      /* a required part differs from our text */
-    bool older_revision;    /* the schema has an earlier revision */
-    bool needs_log_less;    /* the optional procedure log_less, or a grant for it, is missing or differs */
-    char role_to_grant[64]; /* a role to grant to another role; empty: none */
-    bool skip_schema;       /* our account lacks the privileges to read the schema, or to change it */
+    bool parts_missing;  /* a required part is not there */
+    bool parts_differ;   /* a required part differs from our text */
+    bool older_revision; /* the schema has an earlier revision */
+    bool needs_log_less; /* the optional procedure log_less, or its privilege, is missing or differs */
+    bool is_previous;    /* it is the complete schema of 0.7.0 */
+    bool skip_schema;    /* our account lacks the privileges to read the schema, or to change it */
     bool skip_reported;
     bool migrates;       /* the schema has what only earlier revisions have */
     bool keeps_revision; /* it stays that of 0.7.0: see schema_plan.keeps_revision */
@@ -67,3 +67,16 @@ bool schema_migration_is_needed(const struct schema_work *work);
 int schema_migration_refuse(struct schema_work *work);
 /* Call once no routine or view of ours uses them. */
 int schema_migration_drop_retired(struct schema_work *work);
+
+/* previous.c */
+bool schema_previous_is_complete(const struct schema_work *work);
+/* Has a role of an earlier release lost a grant, as in a restore? */
+bool schema_previous_lacks_grants(const struct schema_work *work);
+/* Call once the schema is complete. */
+int schema_previous_repair_grants(struct schema_work *work);
+/* Takes the roles from the sidecars' user name, and drops those that no other account uses. */
+int schema_previous_remove_roles(struct schema_work *work);
+
+/* confine.c. The first only reads. */
+int schema_confine_refuse(struct schema_work *work);
+int schema_confine_run(struct schema_work *work);

@@ -16,7 +16,7 @@ enum server { SERVER_MARIADB, SERVER_MYSQL, SERVER_PXC, SERVER_KINDS };
 /* For init: how the schema is read and changed. */
 struct dialect_schema {
     const char *digests;    /* a query for the name and a hash of each stored view, routine and trigger */
-    const char *accounts;   /* a query for our owner account and our roles, with the same columns */
+    const char *accounts;   /* a query for our owner account, with the same columns */
     const char *add_column; /* format: table, definition */
     /* A query with three columns: may SUPER set a definer? Is SUPER needed? Does the table `lease` exist? */
     const char *privilege_facts;
@@ -29,15 +29,22 @@ struct dialect_schema {
     const char *has_body; /* format: name, SHA-256. 1: the procedure has our definer and that body */
 };
 
-/* SQL for init, as printf formats. Their arguments are user, host and role, unless a comment names others. */
+/* SQL for init, as printf formats. */
 struct dialect_accounts {
-    const char *hosts;          /* takes only the user */
+    const char *hosts;          /* takes the user */
     const char *login;          /* takes user and quoted host; reads the stored credentials */
     const char *sidecar_logins; /* takes the user; host, plugin, credentials of its sidecar accounts */
-    const char *count_foreign;  /* 1: the account has privileges, but init did not give it the role */
-    const char *count_role, *count_default_role;
-    const char *count_ungrantable; /* takes the role twice; 1: the role exists, and we cannot grant it */
-    const char *set_default_role;  /* role, user, host */
+    const char *count_foreign;  /* takes user and host. 1: it has privileges, and is no sidecars' account */
+    /*
+     * No format. Each account and role: User, Host, is_role, and what it may do in all databases: may_select,
+     * may_update, may_execute, may_reference.
+     */
+    const char *all;
+    /*
+     * No format. Each grant of a role: User, Host, Role, RoleHost, is_default. It leaves out an administrator
+     * who has a role only to pass it on.
+     */
+    const char *edges;
     const char *password_plugin, *socket_plugin;
     const char *hash_refused;       /* no arguments. 1: the server demands the password, and refuses a hash */
     const char *identified_by_hash; /* takes only the hash */
@@ -120,3 +127,16 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
     "IF((security_type = 'DEFINER') = EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.Db = "               \
     "'galera_lease' "                                                                                        \
     "AND CAST(p.Table_name AS BINARY) = CAST(v.table_name AS BINARY)), NULL, 'granted')"
+
+/*
+ * Is the row d of mysql.db the grant of a confined sidecars' account? REFERENCES allows nothing by itself. It
+ * is the *mark* that tells such an account from an operator's, also after a dump has replaced our rows (R39).
+ */
+#define DIALECT_MARK_SQL                                                                                     \
+    "d.Db = 'galera_lease' AND d.References_priv = 'Y'\n    AND 'Y' NOT IN (d.Insert_priv, d.Update_priv, "  \
+    "d.Create_priv)"
+
+/* Has the account @alias the mark? */
+#define DIALECT_IS_MARKED_SQL(alias)                                                                         \
+    "EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = " alias ".User AND d.Host = " alias                     \
+    ".Host\n    AND " DIALECT_MARK_SQL ")"

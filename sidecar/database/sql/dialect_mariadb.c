@@ -14,8 +14,8 @@ static const struct dialect_schema schema = {
         "sql_mode, security_type, sql_data_access, is_deterministic, param_list, returns, comment, body)) "
         "FROM "
         "mysql.proc WHERE db = 'galera_lease'",
-    .accounts = "SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', Host))), "
-                "'' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%'",
+    .accounts = "SELECT CONCAT('USER ', User, '@', Host), '' FROM mysql.global_priv WHERE User = "
+                "'galera_lease_owner'",
     .add_column = "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
     /* DDL on triggers and functions needs SUPER, even in Galera without a binary log (measured). */
     .privilege_facts = "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "
@@ -23,28 +23,27 @@ static const struct dialect_schema schema = {
     .definer_privilege = "SET USER",
 };
 
-/* MariaDB also gives a role to its creator. Admin_option = 'N' leaves out that grant. */
+/* The bits of `access` are SELECT 0, UPDATE 2, REFERENCES 11, EXECUTE 18, and CREATE USER 25. */
 static const struct dialect_accounts accounts = {
     .hosts = "SELECT Host FROM mysql.global_priv WHERE User = '%s'",
     .login = "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s",
     .sidecar_logins = "SELECT g.Host, " MARIADB_PLUGIN_SQL ", Priv " MARIADB_SIDECAR_ACCOUNTS,
     .count_foreign =
         "SELECT COUNT(*) FROM mysql.global_priv g WHERE g.User = '%s' AND g.Host = '%s' "
-        "AND NOT EXISTS (SELECT 1 FROM mysql.roles_mapping r WHERE r.User = g.User "
-        "AND r.Host = g.Host AND r.Role = '%s' AND r.Admin_option = 'N') "
+        "AND NOT " MARIADB_IS_SIDECAR_SQL " "
         "AND (COALESCE(JSON_VALUE(g.Priv, '$.access'), 0) <> 0 "
         "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = g.User AND d.Host = g.Host) "
         "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
         "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))",
-    .count_role =
-        "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'",
-    .count_default_role =
-        "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r USING (User, Host) WHERE g.User "
-        "= '%s' AND g.Host = '%s' AND r.Role = '%s' AND JSON_VALUE(g.Priv, '$.default_role') = r.Role",
-    .count_ungrantable =
-        "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' AND NOT EXISTS (SELECT 1 "
-        "FROM information_schema.applicable_roles WHERE role_name = '%s' AND is_grantable = 'YES')",
-    .set_default_role = "SET DEFAULT ROLE %s FOR '%s'@'%s'",
+    .all = "SELECT User, Host, Host = '' AS is_role, bits & 1 AS may_select,\n"
+           "    bits >> 2 & 1 AS may_update, bits >> 18 & 1 AS may_execute, bits >> 11 & 1 AS may_reference\n"
+           "    FROM (SELECT User, Host, COALESCE(JSON_VALUE(Priv, '$.access') | 0, 0) AS bits\n"
+           "    FROM mysql.global_priv) g",
+    .edges =
+        "SELECT User, Host, Role, '' AS RoleHost,\n"
+        "    Role <=> JSON_VALUE(Priv, '$.default_role') AS is_default\n"
+        "    FROM mysql.roles_mapping JOIN mysql.global_priv USING (User, Host) WHERE Admin_option = 'N'\n"
+        "    OR Role = JSON_VALUE(Priv, '$.default_role') OR JSON_VALUE(Priv, '$.access') >> 25 & 1 = 0",
     .password_plugin = "mysql_native_password",
     .socket_plugin = "unix_socket",
     .hash_refused = "SELECT " MARIADB_HASH_REFUSED_SQL,

@@ -19,8 +19,8 @@ static const struct dialect_schema schema = {
                "UNION ALL SELECT CONCAT(routine_type, ' ', routine_name), MD5(JSON_ARRAY(definer, sql_mode, "
                "security_type, sql_data_access, is_deterministic, dtd_identifier, routine_comment, "
                "routine_definition)) FROM information_schema.routines WHERE routine_schema = 'galera_lease'",
-    .accounts = "SELECT IF(Host = '%', CONCAT('ROLE ', User), CONCAT('USER ', User, '@', Host)), '' FROM "
-                "mysql.user WHERE User LIKE 'galera\\_lease\\_%'",
+    .accounts =
+        "SELECT CONCAT('USER ', User, '@', Host), '' FROM mysql.user WHERE User = 'galera_lease_owner'",
     .add_column = "ALTER TABLE galera_lease.%s ADD COLUMN %s",
     .privilege_facts = "SELECT TRUE, @@GLOBAL.log_bin AND NOT "
                        "@@GLOBAL.log_bin_trust_function_creators, " DIALECT_LEASE_TABLE_EXISTS,
@@ -34,31 +34,35 @@ static const struct dialect_schema schema = {
                 "'DEFINER' AND SHA2(routine_definition, 256) = '%s'",
 };
 
-#define LOGIN      "CONCAT(u.plugin, ' ', HEX(u.authentication_string))"
-#define ROLES      "mysql.role_edges r WHERE r.TO_USER = u.User AND r.TO_HOST = u.Host"
-#define COUNT_USER "SELECT COUNT(*) FROM mysql.user u WHERE u.User = '%s' AND u.Host = '%s' AND "
+#define LOGIN "CONCAT(u.plugin, ' ', HEX(u.authentication_string))"
+#define ROLES "mysql.role_edges r WHERE r.TO_USER = u.User AND r.TO_HOST = u.Host"
+/* Is the account u one for sidecars? It has the mark, or the role of an earlier release. */
+#define IS_SIDECAR                                                                                           \
+    "(" DIALECT_IS_MARKED_SQL(                                                                               \
+        "u") " OR EXISTS (SELECT 1 FROM " ROLES                                                              \
+             " AND r.FROM_USER = 'galera_lease_sidecar' AND r.WITH_ADMIN_OPTION = 'N'))"
 
 static const struct dialect_accounts accounts = {
     .hosts = "SELECT Host FROM mysql.user WHERE User = '%s'",
     .login = "SELECT " LOGIN " FROM mysql.user u WHERE User = '%s' AND Host = %s",
-    .sidecar_logins = "SELECT u.Host, u.plugin, " LOGIN
-                      " FROM mysql.user u WHERE u.User = '%s' AND EXISTS (SELECT 1 FROM " ROLES
-                      " AND r.FROM_USER = 'galera_lease_sidecar' AND r.WITH_ADMIN_OPTION = 'N')",
-    .count_foreign = COUNT_USER
-    "NOT EXISTS (SELECT 1 FROM " ROLES " AND r.FROM_USER = '%s' AND r.WITH_ADMIN_OPTION = 'N') "
-    "AND (EXISTS (SELECT 1 FROM information_schema.user_privileges g WHERE g.grantee = CONCAT(QUOTE(u.User), "
-    "'@', QUOTE(u.Host)) AND g.privilege_type <> 'USAGE') "
-    "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host) "
-    "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = u.User AND p.Host = u.Host) "
-    "OR EXISTS (SELECT 1 FROM " ROLES "))",
-    .count_role = COUNT_USER "EXISTS (SELECT 1 FROM " ROLES " AND r.FROM_USER = '%s')",
-    .count_default_role = COUNT_USER
-    "EXISTS (SELECT 1 FROM mysql.default_roles d, " ROLES
-    " AND r.FROM_USER = '%s' AND d.USER = u.User AND d.HOST = u.Host AND d.DEFAULT_ROLE_USER = r.FROM_USER)",
-    .count_ungrantable =
-        "SELECT COUNT(*) FROM mysql.user WHERE User = '%s' AND Host = '%%' AND NOT EXISTS (SELECT 1 FROM "
-        "information_schema.applicable_roles WHERE role_name = '%s' AND is_grantable = 'YES')",
-    .set_default_role = "SET DEFAULT ROLE %s TO '%s'@'%s'",
+    .sidecar_logins =
+        "SELECT u.Host, u.plugin, " LOGIN " FROM mysql.user u WHERE u.User = '%s' AND " IS_SIDECAR,
+    .count_foreign =
+        "SELECT COUNT(*) FROM mysql.user u WHERE u.User = '%s' AND u.Host = '%s' AND NOT " IS_SIDECAR " "
+        "AND (EXISTS (SELECT 1 FROM information_schema.user_privileges g WHERE g.grantee = "
+        "CONCAT(QUOTE(u.User), "
+        "'@', QUOTE(u.Host)) AND g.privilege_type <> 'USAGE') "
+        "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host) "
+        "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = u.User AND p.Host = u.Host) "
+        "OR EXISTS (SELECT 1 FROM " ROLES "))",
+    /* A role is an account as CREATE ROLE leaves it. */
+    .all = "SELECT User, Host, account_locked = 'Y' AND password_expired = 'Y'\n"
+           "    AND authentication_string = '' AS is_role, Select_priv = 'Y' AS may_select,\n"
+           "    Update_priv = 'Y' AS may_update, Execute_priv = 'Y' AS may_execute,\n"
+           "    References_priv = 'Y' AS may_reference FROM mysql.user",
+    .edges = "SELECT TO_USER AS User, TO_HOST AS Host, FROM_USER AS Role, FROM_HOST AS RoleHost,\n"
+             "    EXISTS (SELECT 1 FROM mysql.default_roles d WHERE d.USER = TO_USER AND d.HOST = TO_HOST\n"
+             "    AND DEFAULT_ROLE_USER = FROM_USER) AS is_default FROM mysql.role_edges",
     .password_plugin = "caching_sha2_password",
     .socket_plugin = "auth_socket",
     .hash_refused = "SELECT FALSE",

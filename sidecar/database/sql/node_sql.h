@@ -63,3 +63,6 @@
 #define NODE_ROLE_SQL "SELECT NULLIF(CURRENT_ROLE(), 'NONE')"
 
 #define NODE_GRANTS_SQL "SHOW GRANTS"
+
+/* Takes the lease, and whether to ask as a sidecar or as an operator. It changes nothing. */
+#define NODE_ACCESS_SQL "CALL galera_lease.require_access('%s', %d)"

@@ -50,13 +50,6 @@ enum version_result version_check(const char *text, const char **ret_wanted)
     return VERSION_OK;
 }
 
-bool version_pxc_replicates_roles(const char *text)
-{
-    struct version_number server;
-
-    return parse_version(text, &server) && server.series == 8004 && server.patch >= VERSION_PXC_ROLES_PATCH;
-}
-
 bool version_same_series(const char *a, const char *b)
 {
     struct version_number first, second;

@@ -44,13 +44,6 @@ enum version_result {
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
 
-/*
- * From this patch release of 8.4 on, Percona XtraDB Cluster (PXC) replicates CREATE ROLE even while
- * validate_password is installed.
- */
-#define VERSION_PXC_ROLES_PATCH 10
-bool version_pxc_replicates_roles(const char *text);
-
 /* Do our own tests run a cluster of this series? */
 bool version_is_tested(const char *text);
 

@@ -21,9 +21,9 @@ def read_results(cursor):
 class Session:
     """A connection. A call returns the rows of its last statement, or the number of the first error."""
 
-    def __init__(self, node, user="root"):
+    def __init__(self, node, user="root", password=""):
         self.connection = pymysql.connect(
-            unix_socket=str(node.socket), user=user, autocommit=True, read_timeout=60
+            unix_socket=str(node.socket), user=user, password=password, autocommit=True, read_timeout=60
         )
 
     def __call__(self, *statements):

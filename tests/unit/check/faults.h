@@ -198,18 +198,26 @@ FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; strcpy(facts.database.summary.hold.until, "2026-01-02"))
 FAULT(alarms, facts.database.summary.alarms.total = 2)
-FAULT(no_default_role, catalog->role[0] = '\0')
-FAULT(no_role, catalog->role[0] = '\0'; revoke_grants("galera_lease"))
-FAULT(grant_lacks_columns, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(no_default_role, use_previous_schema(); catalog->role[0] = '\0')
+FAULT(no_role, use_previous_schema(); catalog->role[0] = '\0'; revoke_grants("galera_lease"))
+FAULT(grant_lacks_columns, use_previous_schema();
+      revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE (`epoch`, `state`), SELECT (`counter`) ON `galera_lease`.`lease` TO `x`"))
-FAULT(no_procedure, revoke_grants("`hold` TO"))
-FAULT(grant_on_whole_table, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(no_procedure, use_previous_schema(); revoke_grants("`hold` TO"))
+FAULT(grant_on_whole_table, use_previous_schema();
+      revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE ON `galera_lease`.`lease` TO `x`"))
 FAULT(grant_on_all_databases, add_grant("GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost` WITH GRANT OPTION"))
 FAULT(grant_on_whole_schema, add_grant("GRANT SELECT, UPDATE ON `galera\\_lease`.* TO `x`"))
-FAULT(grant_on_epoch, add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`"))
+FAULT(grant_on_epoch, use_previous_schema(); add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`"))
 FAULT(grant_on_guard, add_grant("GRANT INSERT ON `galera_lease`.`guard` TO `x`"))
 FAULT(grant_on_guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_lease`.`guard` TO `x`"))
+FAULT(previous_grants, use_previous_schema())
+FAULT(no_execute, revoke_grants("EXECUTE"); add_grant("GRANT SELECT ON `galera_lease`.* TO `x`"))
+FAULT(no_lease_row, catalog->access = LEASE_ACCESS_DENIED)
+FAULT(every_lease, catalog->access = LEASE_ACCESS_OTHERS_TOO)
+FAULT(access_unknown, catalog->access = LEASE_ACCESS_UNKNOWN)
+FAULT(writes_tables, add_grant("GRANT UPDATE (`counter`) ON `galera_lease`.`lease` TO `x`"))
 FAULT(no_grants, catalog->grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
 FAULT(name_of_ended_member_reused, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");

@@ -67,8 +67,8 @@ static void healthy_node(size_t i)
         set_value(n, values[v][0], values[v][1]);
 }
 
-/* The output of SHOW GRANTS after `init` (measured). */
-static const char *const grants[] = {
+/* The output of SHOW GRANTS after the `init` of 0.7.0 (measured). */
+static const char *const previous_grants[] = {
     "GRANT `galera_lease_sidecar` TO `sidecar`@`localhost`",
     "GRANT USAGE ON *.* TO `sidecar`@`localhost` IDENTIFIED BY PASSWORD "
     "'*14E65567ABDB5135D0CFD9A70B3032C179A49EE7'",
@@ -110,6 +110,14 @@ void add_grant(const char *text)
     snprintf(catalog->grants[catalog->grant_count++], FACTS_GRANT_TEXT_MAX, "%s", text);
 }
 
+void use_previous_schema(void)
+{
+    facts.nodes[0].server.schema_age = SCHEMA_AGE_PREVIOUS;
+    *catalog = (struct catalog_facts){.read = true, .schema.known = true, .role = "galera_lease_sidecar"};
+    for (size_t i = 0; i < sizeof previous_grants / sizeof previous_grants[0]; i++)
+        add_grant(previous_grants[i]);
+}
+
 static void healthy_database(void)
 {
     facts.database = (struct database_facts){.connected = true,
@@ -134,9 +142,9 @@ static void healthy_database(void)
                                                         {"writer", "InnoDB", true},
                                                         {"schema_version", "InnoDB", true},
                                                         {"cluster", "InnoDB", true}}};
-    *catalog = (struct catalog_facts){.read = true, .schema.known = true, .role = "galera_lease_sidecar"};
-    for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++)
-        add_grant(grants[i]);
+    *catalog = (struct catalog_facts){.read = true, .schema.known = true, .access = LEASE_ACCESS_CONFINED};
+    add_grant("GRANT USAGE ON *.* TO `sidecar`@`localhost`");
+    add_grant("GRANT SELECT, REFERENCES, EXECUTE ON `galera_lease`.* TO `sidecar`@`localhost`");
     for (size_t i = 0; i < 3; i++) {
         members[i] = (struct rows_member){.member = {.priority = 100, .reads_pulse = true},
                                           .seen_ms = 900,

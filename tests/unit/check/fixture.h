@@ -23,6 +23,7 @@ void fixture_reset(void);
 void set_value(struct node_facts *n, const char *name, const char *text);
 /* One more line of SHOW GRANTS. */
 void add_grant(const char *text);
+void use_previous_schema(void); /* on the first node */
 /* The lease's ttl, and the times that follow from it. */
 void set_ttl(unsigned s);
 /* Prints all findings, to explain a failed test. */
