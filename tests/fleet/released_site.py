@@ -3,6 +3,7 @@
 import contextlib
 import re
 import shutil
+import textwrap
 
 import machines
 from cmon_site import code_blocks, page_section, run_lines
@@ -37,16 +38,22 @@ def guide_blocks(heading):
     return code_blocks(page_section("docs/guides/upgrade.md", heading))
 
 
-_, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT = guide_blocks("From 0.7.0")
+_, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT, CONFINE = guide_blocks("From 0.7.0")
 INSTALL_OLDER, OLDER_SCHEMA = guide_blocks("Downgrade")
+GIVE_ROLE, TAKE_EXECUTE = re.findall(r"(?s)```sql\n(.*?)```", page_section("docs/guides/upgrade.md", "Downgrade"))
 
 
 def sql(machine, text):
     return machine.run(f'mariadb -Ne "SET wsrep_sync_wait = 1; {text}"').stdout.split()
 
 
+def run_script(machine, text):
+    write(machine, "root/step.sql", textwrap.dedent(text))
+    machine.run("mariadb </root/step.sql")
+
+
 def run(machine, block):
-    said = run_lines(machine, "exec 2>&1\n" + block.replace("node2", "h2").replace("@app", "@cmon"))
+    said = run_lines(machine, "exec 2>&1\n" + re.sub(r"\bapp\b", "cmon", block.replace("node2", "h2")))
     print(f"{machine.name}# {block}{said}")
     return said
 

@@ -8,7 +8,9 @@ import pytest
 from cmon_hosts import controller_pid
 from released_site import (
     CHECK_CONFIG,
+    CONFINE,
     ENABLE,
+    GIVE_ROLE,
     INIT,
     INSTALL,
     INSTALL_OLDER,
@@ -17,10 +19,12 @@ from released_site import (
     OLDER_SCHEMA,
     RESTART,
     SYNCED,
+    TAKE_EXECUTE,
     assert_serves,
     lines,
     logged,
     run,
+    run_script,
     running_release,
     sql,
     wait_check,
@@ -63,13 +67,15 @@ def restart_sidecars(hosts):
 
 
 def upgrade_schema(hosts):
-    """Steps 6 and 7. The controller keeps running."""
+    """Steps 6 to 8. The controller keeps running."""
     first, leader = hosts.machines[0], hosts.leader()
     pid = controller_pid(leader)
     assert revision(first) == 23
     assert re.search(r"(?m)^WARN  schema.*\n +do: .*galera-lease init", wait_check(first))
     assert "lease cmon is ready" in run(first, INIT)
     assert revision(first) > 23
+    assert re.search(r"(?m)^WARN  rights.*\n +do: .*--confine cmon", wait_check(first))
+    assert "dropped ROLE galera_lease_sidecar" in run(first, CONFINE)
     for machine in hosts.machines:
         assert "WARN" not in wait_check(machine)
     assert_moved(hosts, leader, leader)
@@ -152,6 +158,8 @@ def test_downgrade_after_init_and_the_next_upgrade(site):
     upgrade(site)
     upgrade_schema(site)
 
+    run_script(first, GIVE_ROLE)
+    run(first, INIT)
     for machine in site.machines:
         assert "no mistakes found" in run(machine, INSTALL_OLDER)
     restart_sidecars(site)
@@ -160,7 +168,9 @@ def test_downgrade_after_init_and_the_next_upgrade(site):
     run(first, INSTALL + INSTALL_OLDER)  # that is no obstacle to the next upgrade
     newest = revision(first)
     assert "replaced PROCEDURE change_lease" in run(first, OLDER_SCHEMA) and revision(first) != newest
-    assert "\nOK    schema" in first.run("galera-lease check", check=False).stdout
+    run_script(first, TAKE_EXECUTE)
+    checked = first.run("galera-lease check", check=False)
+    assert "\nOK    schema" in checked.stdout and "\nOK    rights" in checked.stdout
     assert_fails_over(site)
     site.wait_settled()
 
