@@ -119,7 +119,7 @@ def test_named_privileges_are_enough_for_init(group, lab):
     member, root = group.add(1), Session(lab.nodes[0])
     member.write_config()
     root("DROP DATABASE IF EXISTS galera_lease", "CREATE OR REPLACE USER least@localhost")
-    root("DROP USER IF EXISTS sidecar@localhost, galera_lease_owner@localhost, galera_lease_sidecar")
+    root("DROP USER IF EXISTS sidecar@localhost, galera_lease_owner@localhost")
     for _ in range(10):
         done = member.cli("init", "--user", "least")
         if done.returncode == 0:

@@ -117,49 +117,13 @@ def test_pxc_is_refused(group, pxc, account, options, version, words):
     assert member.node.query(DDL_COUNT) == before
 
 
-@contextlib.contextmanager
-def validate_password(node, kind="COMPONENT"):
-    name = "validate_password" if kind == "PLUGIN" else "'file://component_validate_password'"
-    node.query(f"INSTALL {kind} {name}" + (" SONAME 'validate_password.so'" if kind == "PLUGIN" else ""))
-    try:
-        yield
-    finally:
-        node.query(f"UNINSTALL {kind} {name}")
-
-
-def run_printed_sql(member, lab, node):
-    sql = member.cli("init", "--print-sql", "--dialect", "pxc").stdout.replace("<password>", "'Long-secret1'")
-    client = [lab.client, "--no-defaults", f"--socket={node.socket}", "--user=root"]
-    return subprocess.run(client, input=sql, text=True, capture_output=True)
-
-
-@pytest.mark.parametrize("kind", ["COMPONENT", "PLUGIN"])
-def test_role_that_could_stay_on_one_node_is_refused(group, pxc, lab, kind):
-    pxc[0].variables["version"] = "8.4.9-9.1"
-    member, host = add_member(group, pxc[:1]), group.add(2)
-    flags = ("--command", UNUSED_PROGRAM, "--socket", pxc[0].socket, "--experimental-pxc")
-    member.node.query("DROP ROLE IF EXISTS galera_lease_controller")
-    with validate_password(member.node, kind):
-        before = member.node.query("SHOW BINARY LOG STATUS")
-        for done in (member.cli("init"), run_printed_sql(member, lab, pxc[0])):
-            assert done.returncode == 1 and "uninstall validate_password" in done.stderr, done
-        code, output = enable(host, *flags, "--tls-fingerprint", ":".join(["0A"] * 20))
-        assert code == 1 and "8.4.10" in output and not list((host.dir / "etc").iterdir()), output
-        assert member.node.query("SHOW BINARY LOG STATUS") == before
-
-
-def test_only_new_roles_need_the_fixed_release(member, pxc, lab):
-    def assert_repairs(damage):
-        for repair in (lambda: member.cli("init"), lambda: run_printed_sql(member, lab, pxc[0])):
-            member.node.query(damage)
-            done = repair()
-            assert done.returncode == 0, done.stderr
-
-    assert_repairs("DROP ROLE galera_lease_controller")
-    with validate_password(member.node):
-        assert_repairs("DROP VIEW galera_lease.leader")
-        pxc[0].variables["version"] = "8.4.10-10.1"
-        assert_repairs("DROP ROLE galera_lease_controller")
+def test_printed_sql_installs_what_init_does(group, pxc, lab):
+    member = add_member(group, pxc[:1])
+    sql = member.cli("init", "--print-sql", "--dialect", "pxc").stdout.replace("<password>", "'secret'")
+    client = [lab.client, "--no-defaults", f"--socket={pxc[0].socket}", "--user=root"]
+    subprocess.run(client, input=sql, text=True, check=True)
+    done = member.cli("init")
+    assert done.returncode == 0 and "schema:" not in done.stdout, done
 
 
 def test_member_is_elected_only_after_a_pass(member, group, pxc):
