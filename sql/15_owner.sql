@@ -11,7 +11,7 @@ CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED WITH caching_s
 -- end only
 -- TRIGGER lets list_objects see the triggers on our tables.
 GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
--- Without this, other nodes and replicas give the owner a grant on each routine (automatic_sp_privileges).
+-- Without this, a replica gives the owner a grant on each routine (automatic_sp_privileges).
 GRANT ALTER ROUTINE ON galera_lease.* TO galera_lease_owner@localhost;
 -- only: pxc
 GRANT REPLICATION CLIENT ON *.* TO galera_lease_owner@localhost;

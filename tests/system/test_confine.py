@@ -244,13 +244,13 @@ def test_roles_work_after_a_restore(site, age, printed):
     dumps = {"old": site.dump("--routines", "--databases", "galera_lease")}
     site.init()
     dumps["new"] = site.dump("--routines", "--databases", "galera_lease")
-    before = sorted(site.root(ON_OBJECTS))
+    before = set(site.root(ON_OBJECTS)) - {("galera_lease_sidecar", "log_less")}  # its accounts have EXECUTE
     site.client("mariadb", dumps[age])
     assert controller("CALL galera_lease.guard('other', 7)") == DENIED
     if printed:
         site.run_printed_sql()
     assert ("schema:" in site.init("--restored")) == (not printed)
-    assert sorted(site.root(ON_OBJECTS)) == before and works(operator(as_operator(site.name)))
+    assert set(site.root(ON_OBJECTS)) == before and works(operator(as_operator(site.name)))
 
 
 def test_old_dump_in_a_new_cluster_gets_no_role(site):

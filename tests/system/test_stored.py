@@ -6,6 +6,7 @@ import re
 import pytest
 
 from database import stored
+from database.installed_schema import OLD_ROLES
 from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.sidecars import wait_for
 from members.stored_site import FOR_EVER, entries, saved_epoch
@@ -28,7 +29,6 @@ CATALOG = (
     "trigger_name FROM information_schema.triggers WHERE trigger_schema = 'galera_lease'",
     "revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'",
 )
-GRANTEES = "owner@localhost", "reader", "operator", "sidecar", "controller"
 
 
 def sets(names, default=(), ci=()):
@@ -65,9 +65,9 @@ def schema_of(node):
         ((_, text),) = node.query(f"SHOW CREATE TABLE galera_lease.{table}")
         text = re.sub(r"(?m) AUTO_INCREMENT=\d+| COMMENT '(''|[^'])*'|,$", "", text)
         found |= {(table, line) for line in text.splitlines()}
-    for grantee in GRANTEES:
-        for (line,) in node.query(f"SHOW GRANTS FOR galera_lease_{grantee}"):  # its columns have no order
-            found.add((grantee, *sorted(re.findall(r"\w+", line.partition(" IDENTIFIED ")[0]))))
+    for (line,) in node.query("SHOW GRANTS FOR galera_lease_owner@localhost"):
+        if " ON PROCEDURE " not in line:  # the server has given it those when a release created them
+            found.add(line.partition(" IDENTIFIED ")[0])
     return found
 
 
@@ -80,8 +80,13 @@ def new_schema(stored_site):
 
 
 def assert_is_like_new(site, new_schema):
-    assert schema_of(site.node) == new_schema
+    """Once its roles are gone, as in the upgrade guide."""
     assert "schema:" not in run_init(site.first)
+    for (host,) in site.node.query("SELECT Host FROM mysql.user WHERE User = 'sidecar'"):
+        site.node.query(f"SET DEFAULT ROLE NONE FOR sidecar@'{host}'")
+    site.node.query(f"DROP ROLE IF EXISTS {', '.join(OLD_ROLES)}")
+    run_init(site.first)
+    assert schema_of(site.node) == new_schema
     if site.is_protected:
         assert site.node.query(f"SELECT * FROM {stored.APP}.job") == ((1, "first"), (2, "second"))
         assert [row[0] for row in site.node.query(f"SHOW TRIGGERS FROM {stored.APP}")] == ["own"]

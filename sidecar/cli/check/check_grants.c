@@ -144,7 +144,8 @@ void check_grants(const struct check_facts *facts, const struct node_facts *n, s
         return;
     }
     check_hourly_limits(c, f);
-    bool is_previous = n->server.schema_age == SCHEMA_AGE_PREVIOUS;
+    bool is_previous = n->server.schema_age == SCHEMA_AGE_PREVIOUS ||
+                       (n->server.schema_age == SCHEMA_AGE_UNKNOWN && c->role[0]);
     size_t faults = is_previous ? check_previous_grants(facts, n, f) : check_missing_rights(facts, c, f);
 
     faults += check_excess_grants(c, is_previous, f);

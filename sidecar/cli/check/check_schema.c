@@ -94,7 +94,7 @@ static void check_tables(const struct database_facts *d, size_t problems, struct
     if (problems == 0 && good == d->table_count)
         findings_add(f, FINDING_OK, "schema", NULL, NULL,
                      "version %u, revision %" PRIu64 "; the %zu tables that the account may see are InnoDB "
-                     "and have primary keys (epoch and guard are not checked: the account must not see them)",
+                     "and have primary keys",
                      (unsigned)SCHEMA_VERSION, d->schema->revision, good);
 }
 

@@ -251,7 +251,10 @@ static unsigned try_access(struct blocking *db, const char *lease, bool as_sidec
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
 
-    if (blocking_query(db, false, FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar), &t, &error) == BLOCKING_OK)
+    /* It is sent as a read, which does not wait in a stall. Its answer has no table. */
+    int r = blocking_query(db, false, FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar), &t, &error);
+
+    if (r == BLOCKING_OK || r == BLOCKING_MALFORMED)
         return 0;
     if (!answer_absent(error.error) && error.error != ER_SIGNAL_EXCEPTION)
         keep_first_failure(failure, &error);
