@@ -37,7 +37,7 @@ def hand_over_and_back(group):
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
 
 
-def wait_check_passes(member):
+def wait_check_passes(member, warning=None):
     """Returns the output of check, once it passes. A member that has handed over backs off for a while."""
 
     def passed():
@@ -45,6 +45,8 @@ def wait_check_passes(member):
             [member.binary, "check", "--config", member.config], stdout=subprocess.PIPE, text=True, timeout=60
         )
         print(done.stdout)
+        if warning:
+            return re.search(rf"0 failed, 1 warning.*{warning}", done.stdout)
         return done.returncode == 0 and done.stdout
 
     return wait_for("a check that passes", passed, 30)
@@ -91,7 +93,7 @@ def test_release_works_on_the_new_schema(group, mixed_members):
     ours = set(new.node.causal(routines))
     run_init(old)
     assert ours < set(new.node.causal(routines))
-    wait_check_passes(old)
+    wait_check_passes(old, "rights on the whole schema")  # it takes SELECT and EXECUTE for more
     run_init(new)
     assert ours == set(new.node.causal(routines))
     new.kill()

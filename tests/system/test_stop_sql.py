@@ -118,7 +118,7 @@ def test_renewal_of_stopped_lease_requests_step_down(sidecar_view):
     assert sidecar_view.write("renew") and sidecar_view.write("renew")
     assert sidecar_view.rows("action, epoch, why", "request") == [expected]
     execute(
-        sidecar_view.db,
+        sidecar_view.root,
         "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
         f"WHERE lease = '{sidecar_view.name}'",
     )
