@@ -11,12 +11,13 @@ from database import dba_page
 from database.dba_page import leftovers, run_script
 from members.member_steps import run_verb
 from members.mixed_versions import use_release, use_this_build
-from members.own_etc import enable
-from members.sidecars import BINARY, ROOT, UNUSED_PROGRAM
+from members.own_etc import enable, run_verb_in
+from members.sidecars import BINARY, UNUSED_PROGRAM
 
 pytestmark = pytest.mark.ci
 
 INSTALLER = "CREATE OR REPLACE USER installer@localhost;" + dba_page.sql("Privileges")
+OF_THE_RELEASE = "SUPER ON *.*", "UPDATE ON mysql.*"  # only its installer needs these
 REMOVAL = dba_page.sql("Remove us")
 
 
@@ -79,9 +80,11 @@ def test_listed_privileges_are_enough(server, member, way, upgrade):
     run_script(server, INSTALLER)
     if upgrade:
         use_release(member)
-        server.query("GRANT SUPER ON *.* TO installer@localhost")  # the release creates functions
+        for privilege in OF_THE_RELEASE:
+            server.query(f"GRANT {privilege} TO installer@localhost")
         run_init(server, member)
-        server.query("REVOKE SUPER ON *.* FROM installer@localhost")
+        for privilege in OF_THE_RELEASE:
+            server.query(f"REVOKE {privilege} FROM installer@localhost")
         use_this_build(member)
     way(server, member)
     assert_complete(member)
@@ -141,14 +144,40 @@ def test_removal_repairs_a_protected_table(server, member, more, error):
     assert run_script(server, REMOVAL + write).stdout == "7\n" and leftovers(server) == []
 
 
-@pytest.mark.slice
-@pytest.mark.parametrize("binlog", [("--log-bin=b",), ()], ids=["binlog", "none"])
-def test_plan_names_debezium_before_the_first_ddl(group, start_cluster, binlog):
-    flags = "--command", UNUSED_PROGRAM, "--socket", start_cluster(*binlog).socket, "--dry-run"
-    option = "schema.history.internal.skip.unparseable.ddl"
-    code, output = enable(group.add(1), *flags)
-    assert code == 0 and (option in output) == bool(binlog), output
-    assert option in (ROOT / "docs/dba.md").read_text()
+def test_script_for_a_second_lease_leaves_the_schema_alone(group, start_cluster):
+    server = start_cluster("--log-bin=b")
+    member = add_member_on(group, server)
+    member.options["user"] = "galera_lease"
+    member.write_config()
+    run_ok(member, "init")
+    assert_complete(member)
+
+    def print_second():
+        done = run_verb_in(member, "init", "--print-sql", "--lease", "second")
+        assert done.returncode == 0, done.stderr
+        return done
+
+    script = print_second().stdout
+    server.query("UPDATE galera_lease.schema_code SET revision = revision + 1")
+    assert "another revision" in run_script(server, script, check=False).stderr
+    server.query("UPDATE galera_lease.schema_code SET revision = revision - 1")
+    server.query("FLUSH BINARY LOGS")
+    run_script(server, script)
+    ddl = dba_page.logged_statements(server)
+    assert len(ddl) == 1 and "CREATE TABLE IF NOT EXISTS galera_lease.pulse_" in ddl[0], ddl
+
+    written = "SELECT (SELECT COUNT(*) FROM mysql.global_priv), COUNT(*) FROM galera_lease.lease_access"
+    before, config = server.query(written), group.dir / "second.conf"
+    config.write_text(member.config.read_text().replace(f'"{group.lease}"', '"second"'))
+    output = subprocess.check_output([BINARY, "init", "--config", config], text=True)
+    assert output.startswith("lease second ") and server.query(written) == before  # nothing was missing
+    assert len(group.observer.spans()) == 1 and member.role() == "leader"
+
+    assert "CREATE DATABASE" in print_second().stdout  # for a repair
+    server.query("DELETE FROM galera_lease.lease WHERE name = 'second'")
+    server.query("DROP VIEW galera_lease.alarms")
+    whole = print_second()
+    assert "CREATE DATABASE" in whole.stdout and "stop the sidecars" in whole.stderr
 
 
 def test_new_lease_leaves_half_of_the_connections(group, server, member):

@@ -7,8 +7,12 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/setup.h"
 #include "database/schema/survey.h"
+#include "database/sql/offer.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+
+#define LOOK_LIMIT_NS (3 * LEASE_NS_PER_S)
 
 bool dba_has_prepared(const struct cli_options *o)
 {
@@ -85,4 +89,54 @@ int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db
         return verify_stored_password(o);
     plan_call(plan, store_password, NULL, "write %s", SETUP_PASSWORD_FILE);
     return CLI_OK;
+}
+
+/* ---------------------------------------------------------------- the script for another lease */
+
+static bool is_new_in_current_schema(struct blocking *db, const char *lease)
+{
+    struct schema_inventory schema;
+    struct blocking_error error;
+    struct lease_row row;
+    bool found = true;
+
+    schema_inventory_read(db, &schema);
+    return schema.known && schema.revision == SCHEMA_REVISION && schema.missing_count == 0 &&
+           schema.outdated_count == 0 &&
+           blocking_read_lease(db, true, lease, &row, &found, &error) == BLOCKING_OK && !found;
+}
+
+/* False: @c cannot log in. */
+static bool narrow_by(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+{
+    struct blocking_error error;
+    _cleanup_(blocking_closep) struct blocking *db = session_try_login(c, NULL, LOOK_LIMIT_NS, &error);
+
+    if (!db || !is_new_in_current_schema(db, plan->lease))
+        return db != NULL;
+    _cleanup_(table_freep) struct table *offers = blocking_query_or_null(db, OFFER_FIND_COLUMN_SQL);
+
+    if (blocking_failed_read(db, &error) != BLOCKING_OK)
+        return true;
+    bool has_account = strcmp(c->user, plan->sidecar.user) == 0 && !o->account_host &&
+                       (plan->proof != SCHEMA_PROOF_ALWAYS || c->tls_proof_for[0]);
+
+    plan->scope = has_account ? SCHEMA_SCOPE_LEASE : SCHEMA_SCOPE_LEASE_AND_ACCOUNT;
+    plan->has_quick_ttl &= !table_equals(offers, 0, 0, "1");
+    return true;
+}
+
+void dba_narrow_script(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+{
+    static struct config other;
+    static struct config_errors errors;
+    _cleanup_(globfree) glob_t found = {0};
+
+    if (o->change_password || o->accept_cluster || (c->file[0] && narrow_by(o, c, plan)) ||
+        fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0)
+        return;
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        if (strcmp(found.gl_pathv[i], c->file) != 0 &&
+            config_load_any(found.gl_pathv[i], NULL, &other, &errors) == 0 && narrow_by(o, &other, plan))
+            return;
 }

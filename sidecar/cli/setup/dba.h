@@ -5,9 +5,17 @@
  */
 #include "cli/cli.h"
 #include "cli/setup/plan.h"
+#include "database/schema/schema.h"
 
 /* Does enable log in as the sidecars' account? */
 bool dba_has_prepared(const struct cli_options *options);
 
 /* Checks that the DBA's SQL has run, and plans to store the password that @db has logged in with. */
 int dba_plan(struct plan *plan, const struct cli_options *options, struct blocking *db, const char *lease);
+
+/*
+ * For init --print-sql. Sets @plan->scope if its lease is new in a current schema. To see that, it logs in as
+ * the sidecars do: by @config if that was loaded from a file, or else by another configuration of this host.
+ */
+void dba_narrow_script(const struct cli_options *options, const struct config *config,
+                       struct schema_plan *plan);

@@ -7,6 +7,7 @@
 #include "cli/arguments.h"
 #include "cli/cli.h"
 #include "cli/setup/admin.h"
+#include "cli/setup/dba.h"
 #include "cli/setup/other_nodes.h"
 #include "cli/setup/raise_epoch.h"
 #include "cli/setup/replica_stop.h"
@@ -391,7 +392,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 
-static int print_sql(const struct cli_options *o, const struct config *c, const struct schema_plan *plan)
+static int print_sql(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
     const char *name = o->dialect ?: dialect_of(c->experimental_pxc ? SERVER_PXC : SERVER_MARIADB)->name;
     const struct blocking_error error = {0};
@@ -399,6 +400,7 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
     for (enum server server = 0; server < SERVER_KINDS; server++) {
         if (strcmp(name, dialect_of(server)->name) != 0)
             continue;
+        dba_narrow_script(o, c, plan);
         int r = schema_print(plan, server, true, stdout);
 
         return r == 0 ? CLI_OK
@@ -441,12 +443,24 @@ static int print_sql_for_new_lease(const struct cli_options *o, const char *name
     int r = print_sql(o, &config, &plan);
 
     fflush(stdout);
-    if (r == CLI_OK)
+    if (r != CLI_OK)
+        return r;
+    if (plan.scope == SCHEMA_SCOPE_ALL)
+        fprintf(
+            stderr,
+            "This SQL is for a first lease, because %s does not exist, and no current schema was seen. If "
+            "the database has other leases, print it as root on one of their hosts, or stop the sidecars "
+            "while it runs. Your DBA fills in a password, and runs it. Put that password into a file with "
+            "mode 600. Then run:\n",
+            o->config_path);
+    else
         fprintf(stderr,
-                "This SQL is for a new lease, because %s does not exist. Your DBA fills in a password, and "
-                "runs it. Put that password into a file with mode 600. Then run:\n"
-                "    galera-lease enable --lease %s --unit UNIT --user " SETUP_USER " --password-file FILE\n",
-                o->config_path, name);
+                "This SQL adds a lease to the database of this host's other leases. Your DBA runs it%s. Then "
+                "run this, with a file that has their password:\n",
+                plan.scope == SCHEMA_SCOPE_LEASE ? "" : ", with the sidecars' password filled in");
+    fprintf(stderr,
+            "    galera-lease enable --lease %s --unit UNIT --user " SETUP_USER " --password-file FILE\n",
+            name);
     return r;
 }
 

@@ -60,6 +60,8 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
     print_objects(sink, plan);
     fprintf(file, "-- It touches none of your tables. An existing account %s.\n",
             plan->change_logins ? "of the sidecars gets the new login" : "keeps its password");
+    fputs("-- It sends DDL for every object. If leases exist already, stop their sidecars meanwhile.\n",
+          file);
     fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n--\n",
           file);
     fputs("-- First run this on each asynchronous replica that has a replication filter, or it may stop:\n",
@@ -165,9 +167,50 @@ static int print_lease_and_accounts(struct sink *sink, const struct schema_plan 
     if (r == 0)
         r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan) ?: schema_previous_grant_lease(sink, plan);
     if (r == 0)
-        r = schema_accounts_set_up(sink, plan);
+        r = plan->scope == SCHEMA_SCOPE_LEASE ? schema_access_add_lease(sink, plan->sidecar.user, plan->lease)
+                                              : schema_accounts_set_up(sink, plan);
     fputs("\n", sink->file);
     return r;
+}
+
+static void print_account_preamble(const struct sink *sink, const struct schema_plan *plan)
+{
+    schema_access_print_refusal(sink, plan);
+    if (sink->hide_passwords && plan->sidecar.password)
+        schema_password_print_placeholder(sink);
+}
+
+/* It sends no DDL for what the other leases use. So it needs no stop for replicas: they skip a table. */
+static int print_new_lease(struct sink *sink, const struct schema_plan *plan)
+{
+    int r = 0;
+
+    fprintf(sink->file,
+            "-- This script adds the lease %s to the database galera_lease (docs/dba.md).\n"
+            "-- It lets the account %s act on that lease. The other leases can keep running.\n",
+            plan->lease, plan->sidecar.user);
+    if (plan->scope == SCHEMA_SCOPE_LEASE_AND_ACCOUNT) {
+        fputs("-- If missing, it creates:\n", sink->file);
+        print_account(sink->file, &plan->sidecar);
+        print_account(sink->file, &plan->sidecar_local);
+        schema_proof_accounts_print_summary(sink, plan);
+    }
+    fputs("-- Run it on one node, as an administrator.\n\nUSE galera_lease;\n", sink->file);
+    SCHEMA_FOREACH_PART (part, sink->server)
+        if (r == 0 && part->file == SCHEMA_FILE_LOCK && part->kind == SCHEMA_PART_SESSION)
+            r = sink_run_part(sink, part);
+    fprintf(sink->file,
+            "SET @galera_lease_refusal = IF(EXISTS (SELECT 1 FROM galera_lease.schema_code\n"
+            "        WHERE object = 'SCHEMA' AND revision = %d),\n"
+            "    NULL, 'Nothing was changed: this script is for another revision of the schema: print it "
+            "again');\n",
+            SCHEMA_REVISION);
+    sink_print_signal(sink);
+    if (plan->scope == SCHEMA_SCOPE_LEASE_AND_ACCOUNT)
+        print_account_preamble(sink, plan);
+    if (r == 0)
+        r = print_lease_and_accounts(sink, plan);
+    return ferror(sink->file) ? -EIO : r;
 }
 
 /* Statements that need special privileges come last, because the client stops at the first error. */
@@ -178,12 +221,12 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
+    if (plan->scope != SCHEMA_SCOPE_ALL)
+        return print_new_lease(&sink, plan);
     print_summary(&sink, plan);
     print_replica_stop(&sink, plan);
     schema_migration_print_refusals(&sink);
-    schema_access_print_refusal(&sink, plan);
-    if (hide_passwords && plan->sidecar.password)
-        schema_password_print_placeholder(&sink);
+    print_account_preamble(&sink, plan);
     int r = print_schema(&sink);
 
     if (r == 0)

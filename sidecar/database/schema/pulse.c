@@ -36,8 +36,7 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
 bool schema_offers_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     return !plan->has_quick_ttl || plan->standalone || !sink_dialect(sink)->has_pulses ||
-           sink_finds(sink, "SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "
-                            "AND table_name = 'lease' AND column_name = 'quick_offer'");
+           sink_finds(sink, OFFER_FIND_COLUMN_SQL);
 }
 
 int schema_offers_create(struct sink *sink, const struct schema_plan *plan)

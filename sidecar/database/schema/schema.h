@@ -29,7 +29,15 @@ enum schema_proof {
     SCHEMA_PROOF_ALWAYS,
 };
 
+/* What the printed script has. All but the first are for a new lease in a current schema. */
+enum schema_scope {
+    SCHEMA_SCOPE_ALL,
+    SCHEMA_SCOPE_LEASE_AND_ACCOUNT,
+    SCHEMA_SCOPE_LEASE, /* the sidecars' account can log in already */
+};
+
 struct schema_plan {
+    enum schema_scope scope;
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
     /* sidecar_local is a second account for logins on a unix socket, if sidecar.host does not allow those. */
@@ -80,7 +88,7 @@ enum schema_result {
 /* Is this a valid schema_plan.confine? */
 bool schema_confine_list_ok(const char *leases);
 
-/* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
+/* Writes the plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
 int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);
 
 /*

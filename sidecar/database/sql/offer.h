@@ -13,6 +13,11 @@
     "quick_offer VARCHAR(400) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'epoch, "    \
     "counter and nonce of its write; the quick ttl in ms; its nodes'"
 
+/* Has a row if the column exists. Unlike OFFER_HAS_COLUMN_SQL, it needs no lease. */
+#define OFFER_FIND_COLUMN_SQL                                                                                \
+    "SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                          \
+    "AND table_name = 'lease' AND column_name = 'quick_offer'"
+
 /* The offer of the lease %s; NULL if the schema lacks the column. */
 #define OFFER_READ_SQL                                                                                       \
     "(SELECT (SELECT quick_offer FROM galera_lease.lease WHERE name = '%s') FROM (SELECT NULL AS "           \

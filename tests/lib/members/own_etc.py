@@ -1,4 +1,4 @@
-"""Runs `enable` with an /etc of its own, and without systemd. So a real run ends at its first systemctl."""
+"""Runs a verb with an /etc of its own, and no systemd. So a real `enable` ends at its first systemctl."""
 
 import subprocess
 
@@ -13,19 +13,25 @@ mount --bind "$1" /etc/galera-lease && shift && exec "$@"
 """
 
 
-def enable(member, *flags, lease=None):
-    """(exit code, output). The member's configuration, if it has one, is in member.dir / "etc"."""
+def run_verb_in(member, *words, stderr=subprocess.PIPE):
+    """The member's configuration, if it has one, is in member.dir / "etc"."""
     etc = member.dir / "etc"
     etc.mkdir(exist_ok=True)
     if hasattr(member, "config"):
         (etc / f"{member.group.lease}.conf").write_text(member.config.read_text())
-    done = subprocess.run(
+    return subprocess.run(
         [*member.prefix, *member.node.inside(), "unshare", "-m", "sh", "-c", SCRIPT, "sh", etc]
-        + [BINARY, "enable", "--lease", lease or member.group.lease, *map(str, flags)],
+        + [BINARY, *map(str, words)],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
+        stderr=stderr,
         text=True,
         timeout=120,
     )
+
+
+def enable(member, *flags, lease=None):
+    """(exit code, output)."""
+    words = "enable", "--lease", lease or member.group.lease, *flags
+    done = run_verb_in(member, *words, stderr=subprocess.STDOUT)
     return done.returncode, done.stdout
