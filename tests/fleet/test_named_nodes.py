@@ -68,7 +68,7 @@ def test_enable_with_names(named):
     remove_lease([first])
 
     said = enable(first, EACH_NODE, [SOCKET, *NODES])
-    assert "left out" not in said and "--system=users" in said
+    assert "left out" not in said
     named.join([second, third])
     named.wait_settled()
     assert f'address = "{second.address}"' in second.run("galera-lease run --print-config").stdout

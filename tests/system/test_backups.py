@@ -4,13 +4,16 @@ test_replicas.py does the same for replicas."""
 import contextlib
 import itertools
 import re
+import subprocess
 
 import pytest
 
-from cluster.extra_servers import run_ok
+from cluster.extra_servers import PASSWORD, add_member_on, run_ok
 from database import dba_page
 from database.backups import (
     BACKUP_ACCOUNT,
+    LOGINS,
+    NO_SYNC,
     Automysqlbackup,
     MariadbBackup,
     MariadbDump,
@@ -18,7 +21,6 @@ from database.backups import (
     bootstrap,
     load_sql,
     new_server,
-    run,
 )
 from database.dba_page import run_script
 from database.installed_schema import drop_schema
@@ -194,120 +196,80 @@ def test_dump_of_the_release_loads_by_the_guide(group, lab, node, options):
         assert save(NIGHTLY, server, group.dir / "new") == 0
 
 
-# ---------------------------------------------------------------- accounts and roles
+# ---------------------------------------------------------------- accounts, and copies without them
 
 ACCOUNTS = """
-CREATE OR REPLACE USER installer@localhost, dba@localhost, app@localhost, web@localhost;
+CREATE USER installer@localhost, dba@localhost, web@localhost;
 GRANT ALL ON *.* TO installer@localhost, dba@localhost WITH GRANT OPTION;
-CREATE OR REPLACE USER clerk@localhost;
-GRANT CREATE USER ON *.* TO clerk@localhost;
-GRANT UPDATE ON mysql.* TO clerk@localhost;
-GRANT ALL ON galera_lease.* TO clerk@localhost;
-CREATE OR REPLACE ROLE shop_reader;
+CREATE ROLE shop_reader;
 GRANT SELECT ON shop.* TO shop_reader;
 GRANT shop_reader TO web@localhost;
 SET DEFAULT ROLE shop_reader FOR web@localhost;
 """
 
 
-def init_as(member, user):
-    return member.cli("init", "--user", user, "--account-host", "192.0.2.%")
+def dump(server, *options):
+    done = subprocess.run(
+        ["mariadb-dump", "--no-defaults", f"--socket={server.socket}", *options], stdout=subprocess.PIPE
+    )
+    return done.returncode, done.stdout
 
 
-@pytest.fixture
-def installed(group, node):
-    """A member. Our roles belong to the account installer, and clerk may not read the grant tables."""
-    # Accounts of earlier tests have lost their default role with the schema, so their dump would not load.
-    for account in node.query("SELECT User, Host FROM mysql.user WHERE LOCATE('galera_lease', default_role)"):
-        node.query("DROP USER %s@%s", account)
-    run_script(node, ACCOUNTS)
-    member = group.add(3, user="of_roles")
-    member.write_config()
+def move_accounts(lab, server):
+    """To a server that gets only the user's database."""
+    code, sql = dump(server, "--single-transaction", "--system=users", "--insert-ignore", "-B", "shop")
+    with new_server(lab) as copy:
+        copy.start(NO_SYNC)
+        return (
+            code,
+            load_sql(copy, sql),
+            [set(copy.query(f"SHOW GRANTS FOR {name}")) for name in ("web@localhost", "shop_reader")],
+            Session(copy, "web")("SELECT COUNT(*) FROM shop.orders"),
+        )
+
+
+def back_up_a_copy(lab, server, *more):
+    """The copy has the databases, and none of their accounts."""
+    code, sql = dump(server, "--single-transaction", "--routines", "-B", *USER_DATABASES, *more)
+    with new_server(lab) as copy:
+        copy.start(NO_SYNC)
+        codes = [code, load_sql(copy, sql)]
+        run_script(copy, ";".join(BACKUP_ACCOUNT))
+        for user, options in itertools.product(LOGINS, ((), ("--single-transaction",))):
+            codes.append(dump(copy, *LOGINS[user], *options, "--routines", "--all-databases")[0])
+        check = ["mariadb-check", "--no-defaults", f"--socket={copy.socket}", "--all-databases", "--silent"]
+        return codes, subprocess.check_output(check), user_data(copy)
+
+
+def install_by_init(server, member):
     run_ok(member, "init", "--user", "installer")
-    yield member
-    group.end()
-    drop_schema(node)
-    node.query("DROP ROLE shop_reader")
-    users = "installer", "dba", "clerk", "app", "web", "alice", "of_roles"
-    for account in node.query("SELECT User, Host FROM mysql.global_priv WHERE User IN %s", (users,)):
-        node.query("DROP USER %s@%s", account)
 
 
-def granted_roles(lab):
-    first, *others = (set(node.causal("SELECT * FROM mysql.roles_mapping")) for node in lab.nodes)
-    assert others == [first, first], "the nodes differ"
-    return {(user, role) for _, user, role, _ in first}
+def install_by_script(server, member):
+    sql = run_ok(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
+    run_script(server, sql, user="installer")
 
 
-def role_grants_of_the_manual():
-    text = "".join(path.read_text() for path in sorted(dba_page.PAGE.parent.rglob("*.md")))
-    blocks = [sql for sql in re.findall(r"(?s)```sql\n(.*?)```", text) if "GRANT galera_lease_" in sql]
-    assert "".join(blocks).count("GRANT galera_lease_") == text.count("GRANT galera_lease_")
-    return [sql.replace("CREATE USER", "CREATE OR REPLACE USER") for sql in blocks]
+@pytest.mark.parametrize(
+    "install", [install_by_init, pytest.param(install_by_script, marks=pytest.mark.slice)]
+)
+def test_accounts_and_copies_work_as_without_us(group, lab, start_cluster, install):
+    """A second administrator does the chores, after the installer's account is dropped."""
+    server = start_cluster("--log-bin=b", *(sql.format(name) for name in USER_DATABASES for sql in USER_DATA))
+    run_script(server, ACCOUNTS + "FLUSH BINARY LOGS")
+    without = move_accounts(lab, server), back_up_a_copy(lab, server)
+    assert without[0][:2] == (0, 0) and without[1] == (6 * [0], b"", WHOLE)
 
+    member = add_member_on(group, server)
+    install(server, member)
+    server.query("DROP USER installer@localhost")
+    run_script(server, dba_page.sql("Give an operator an account", "security.md"), user="dba")
+    run_ok(member, "init", "--user", "dba", "--account-host", "192.0.2.%")
+    assert (move_accounts(lab, server), back_up_a_copy(lab, server, "galera_lease")) == without
 
-def test_second_administrator_changes_all_nodes_or_none(lab, node, installed):
-    printed = run_ok(installed, "init", "--print-sql").replace("<password>", "'secret'")
-    scripts, before = [*role_grants_of_the_manual(), printed], granted_roles(lab)
-    for user in "dba", "clerk":
-        done = init_as(installed, user)
-        assert granted_roles(lab) == before and "A second administrator" in done.stderr
-    for sql in scripts:
-        assert "ERROR 1644" in run_script(node, sql, user="dba", check=False).stderr
-        assert granted_roles(lab) == before
-    run_script(node, dba_page.sql("A second administrator"), user="installer")
-    for sql in scripts:
-        run_script(node, sql, user="dba")
-    assert init_as(installed, "dba").returncode == 0
-    assert granted_roles(lab) >= {("app", "galera_lease_controller"), ("alice", "galera_lease_operator")}
-
-
-def shell(server, directory, command):
-    command = re.sub(r"mariadb(-dump)?", rf"\g<0> --no-defaults --socket={server.socket}", command)
-    return run("sh", "-c", command, cwd=directory)
-
-
-def grants(server):
-    names = "web@localhost", "shop_reader", "dba@localhost", "backup@localhost"
-    return [set(server.query(f"SHOW GRANTS FOR {name}")) for name in names]
-
-
-@pytest.mark.slice
-def test_dump_of_accounts_loads_by_the_page(group, lab, node, installed):
-    run_script(node, dba_page.sql("A second administrator"), user="installer")
-    dump, filtered_load = dba_page.commands("Dumps of accounts")[:2]
-    old_job = dump.replace(" --routines", "").replace(" galera_lease", "")
-    for job, load, works in (
-        (dump, "mariadb <all.sql", True),
-        (old_job, "mariadb <all.sql", False),
-        (old_job, filtered_load, True),
-    ):
-        assert shell(node, group.dir, job) == 0
-        with new_server(lab) as server:
-            bootstrap(server)
-            assert (shell(server, group.dir, load) == 0) == works
-            if works:
-                assert grants(server) == grants(node)
-                assert Session(server, "web")("SELECT COUNT(*) FROM shop.orders") == ((2,),)
-                run_ok(installed, "init", "--socket", str(server.socket), "--restored", "--accept-cluster")
-
-
-@pytest.mark.slice
-def test_roles_get_a_new_administrator(group, lab, node, installed):
-    def dump_loads():
-        assert shell(node, group.dir, dba_page.commands("Dumps of accounts")[0]) == 0
-        with new_server(lab) as server:
-            bootstrap(server)
-            return load_sql(server, (group.dir / "all.sql").read_bytes()) == 0
-
-    node.query("DROP USER installer@localhost")
-    assert "If the installer is gone" in init_as(installed, "dba").stderr and not dump_loads()
-    start_leader(installed)
-    for one in lab.nodes:
-        run_script(one, dba_page.sql("If the installer is gone"), user="dba")
-    assert init_as(installed, "dba").returncode == 0 and ("dba", "galera_lease_reader") in granted_roles(lab)
-    assert installed.role() == "leader" and len(group.observer.spans()) == 1
-    assert dump_loads()
+    # Debezium's grammar lacks SET DEFAULT ROLE ... FOR.
+    logged = "\n".join(dba_page.logged_statements(server))
+    assert "`guard`" in logged and not re.search(r"(?i)\b(DEFAULT|CREATE) ROLE\b", logged)
 
 
 @pytest.mark.slice

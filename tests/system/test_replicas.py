@@ -19,6 +19,10 @@ pytestmark = pytest.mark.ci
 
 STEP = unwrapped(dba_page.sql("Replicas"))
 QUESTION = "Are the replicas ready? [y/N]"
+STEP_OF_THE_RELEASE = """
+CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED VIA unix_socket ACCOUNT LOCK;
+GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
+"""
 NEED_THE_STEP = {"wild-do-table=shop.%": 1049, "wild-ignore-table=galera_lease.%": 1049}
 
 
@@ -55,9 +59,9 @@ def use_for_a_day(members, replicas):
     run_script(
         second.node,
         """CREATE USER clerk@localhost; GRANT INSERT ON shop.* TO clerk@localhost;
+        GRANT SELECT ON galera_lease.* TO clerk@localhost;
         USE shop; CREATE TABLE jobs (id SERIAL PRIMARY KEY);
-        USE galera_lease; GRANT galera_lease_controller TO clerk@localhost;
-        SET DEFAULT ROLE galera_lease_controller FOR clerk@localhost""",
+        USE galera_lease; GRANT EXECUTE ON PROCEDURE galera_lease.guard TO clerk@localhost""",
     )
     run_script(
         second.node,
@@ -111,22 +115,16 @@ def test_step_repairs_the_replicas_that_need_it(members, replicas, way):
     replicas.start()
     way(members[1])
     assert replicas.stopped() == NEED_THE_STEP
-    assert failed_dumps(replicas) == ["wild-ignore-table=mysql.%"]
+    assert failed_dumps(replicas) == []
     replicas.take_step()
     assert replicas.stopped() == {} and failed_dumps(replicas) == []
-
-    run_script(replicas.source, "CREATE USER clerk@localhost; GRANT galera_lease_reader TO clerk@localhost")
-    assert list(replicas.stopped()) == ["ignore-db=galera_lease"]
-    repair = "SET SESSION sql_log_bin = 0; CREATE ROLE galera_lease_reader; START REPLICA"
-    run_script(replicas["ignore-db=galera_lease"], repair)
-    assert replicas.stopped() == {}
 
 
 @pytest.mark.slice
 @pytest.mark.parametrize("way", [by_init, by_script])
 def test_replicas_follow_the_upgrade(group, members, replicas, way):
     replicas.start()
-    replicas.take_step()
+    replicas.take_step(STEP_OF_THE_RELEASE)
     use_release(members[0])
     run_init(members[0])
     assert replicas.stopped() == {}

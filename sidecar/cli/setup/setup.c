@@ -17,7 +17,6 @@
 #include "cli/setup/enable_room.h"
 #include "cli/setup/unreached.h"
 #include "controller/hook/pid_directory.h"
-#include "database/sql/node_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -268,9 +267,6 @@ static int prepare_database(void *context)
         r = handle_init_failure(f);
     if (r == CLI_OK)
         r = keep_usable_nodes(f, &init);
-    if (r == CLI_OK && f->warns_of_dumps)
-        puts("Note: if a backup job uses --system=users, let it also dump the database galera_lease, with "
-             "--routines. Otherwise its load stops at our grants (docs/dba.md).");
     unlink(init.config_path);
     return r;
 }
@@ -329,18 +325,6 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
 }
 
-/* Comes before the first DDL. Sidecars need that statement, because they set no role themselves. */
-static int warn_about_binlog_readers(struct blocking *db)
-{
-    _cleanup_(table_freep) struct table *t = NULL;
-    int r = session_query(db, "cannot query the database", &t, NODE_HAS_BINLOG_SQL);
-
-    if (r == CLI_OK && table_equals(t, 0, 0, "1"))
-        puts("Note: the binary log gets the statement SET DEFAULT ROLE. If Debezium reads that log, it stops "
-             "there, unless it has schema.history.internal.skip.unparseable.ddl=true (docs/dba.md).");
-    return r;
-}
-
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
 {
     const struct cli_options *o = f->options;
@@ -373,10 +357,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "          " ENDPOINT_FINGERPRINT_COMMAND,
             ca);
     f->lacks_tls = s->tls && !ca[0] && !s->tls_by_password;
-    f->warns_of_dumps = blocking_facts(f->db)->server == SERVER_MARIADB && !fsio_exists(SETUP_PASSWORD_FILE);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
-    if (f->warns_of_dumps && !dba_has_prepared(o) && warn_about_binlog_readers(f->db) != CLI_OK)
-        return CLI_FAILED;
     if (s->tls_ca[0] || (ca[0] && s->endpoint_count > 1 && s->tls))
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, s->tls_ca);
     else

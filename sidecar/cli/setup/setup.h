@@ -35,7 +35,6 @@ struct first_host {
     bool lacks_tls;       /* so the other nodes were not tried */
     char name[LEASE_NAME_MAX + 1], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
-    bool warns_of_dumps; /* only for the first lease */
 };
 
 /*

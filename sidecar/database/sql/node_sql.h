@@ -34,8 +34,6 @@
     "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "         \
     "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')"
 
-#define NODE_HAS_BINLOG_SQL "SELECT @@global.log_bin"
-
 #define NODE_CERTIFICATE_END_SQL "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'"
 
 /* The path of the server's CA file. MySQL may give a relative path, so we prepend its data directory then. */

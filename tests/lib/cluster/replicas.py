@@ -78,9 +78,9 @@ class Replicas(dict):
                 assert replica.query(ORDERS) == self.source.query(ORDERS), name
         return errors
 
-    def take_step(self):
+    def take_step(self, more=""):
         for replica in self.values():
-            run_script(replica, dba_page.sql("Replicas") + "START REPLICA")
+            run_script(replica, dba_page.sql("Replicas") + more + "START REPLICA")
 
 
 def restart(node, binlog):
