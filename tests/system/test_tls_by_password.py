@@ -479,14 +479,21 @@ def test_enable_writes_the_option_once_the_account_exists(group, lab, member):
 
 
 def test_reload_turns_the_proof_on(group, lab, member):
+    """A connection from before would log in again without a proof."""
+
+    def sessions():
+        return set(lab.nodes[1].query("SELECT id FROM information_schema.processlist WHERE user = 'proven'"))
+
     del member.options["tls_proof_for"]
     use_endpoints(member, *member.endpoints, f"unix:{member.node.socket}")
     with recorded_logins(lab.nodes[1]) as logins:
         member.start()
         group.wait_leader(10)
-        assert logins(PROOF) == 0
+        unproved = sessions()
+        assert logins(PROOF) == 0 and unproved
         reload(member, tls_proof_for="proven")
         wait_for("a proof", lambda: logins(PROOF), 20)
+        wait_for("the end of the earlier sessions", lambda: not unproved & sessions(), 5)
     assert len(group.observer.spans()) == 1
 
 
