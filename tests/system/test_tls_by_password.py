@@ -354,7 +354,8 @@ def test_proof_account_can_read_nothing_not_even_its_hash(lab, member, printed):
     ((user, host),) = proof_accounts(node)
     digest = hashlib.sha256(f"galera-lease proof password {LONG}".encode()).digest()
     password = "Gl-7Pr_4Qf+9" + base64.b64encode(digest).decode()
-    assert user == f"{PROOF}proven_" + hashlib.sha256(f"galera-lease proof name {LONG}".encode()).hexdigest()[:8]
+    digits = hashlib.sha256(f"galera-lease proof name {LONG}".encode()).hexdigest()[:8]
+    assert user == f"{PROOF}proven_{digits}"
     assert [row[0].split(" TO ")[0] for row in node.query("SHOW GRANTS FOR %s@%s", (user, host))] == [
         "GRANT USAGE ON *.*"
     ]
