@@ -40,7 +40,9 @@ def guide_blocks(heading):
 
 _, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT, CONFINE = guide_blocks("From 0.7.0")
 INSTALL_OLDER, OLDER_SCHEMA = guide_blocks("Downgrade")
-GIVE_ROLE, TAKE_EXECUTE = re.findall(r"(?s)```sql\n(.*?)```", page_section("docs/guides/upgrade.md", "Downgrade"))
+GIVE_ROLE, TAKE_EXECUTE = re.findall(
+    r"(?s)```sql\n(.*?)```", page_section("docs/guides/upgrade.md", "Downgrade")
+)
 
 
 def sql(machine, text):

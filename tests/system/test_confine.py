@@ -5,11 +5,13 @@ import textwrap
 
 import pytest
 
+from database.claims import claim
 from database.installed_schema import drop_schema
-from database.sql_session import Session
+from database.sql_session import Session, statements_of
 from database.stored import run_client
 from faults.db_faults import DDL_COUNT
 from members.check_report import CheckReport
+from members.init_site import FREE
 from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.mixed_versions import TTL_S, install_tree
 from members.sidecars import ROOT
@@ -33,7 +35,8 @@ def site(site):
 
     def drop_accounts():
         drop_schema(site.node)
-        for user, host in site.node.query_retry("SELECT User, Host FROM mysql.user WHERE User RLIKE '^(sidecar$|t_)'"):
+        ours = "SELECT User, Host FROM mysql.user WHERE User RLIKE '^(sidecar$|t_)'"
+        for user, host in site.node.query_retry(ours):
             site.node.query(f"DROP USER '{user}'@'{host}'" if host else f"DROP ROLE {user}")
 
     drop_accounts()
@@ -91,7 +94,8 @@ def works(result):
 
 
 def leases_of(site, user):
-    return {row[0] for row in site.root(f"SELECT lease FROM galera_lease.lease_access WHERE account = '{user}'")}
+    rows = site.root(f"SELECT lease FROM galera_lease.lease_access WHERE account = '{user}'")
+    return {row[0] for row in rows}
 
 
 def assert_is_like_new(query):
@@ -227,12 +231,35 @@ def test_upgrade_keeps_what_each_account_could_do(site, printed):
     for name, session in {**sidecars, "sidecar": login_as_sidecar(site)}.items():
         assert "*" in leases_of(site, name) and works(session(as_sidecar("other"))), name
     assert {session(as_sidecar("other")) for session in (*readers, *operators)} == {DENIED}
-    assert site.root("SELECT account FROM galera_lease.lease_access WHERE account RLIKE '^t_' ORDER BY 1") == (
-        ("t_direct",),
-        ("t_nested",),
-    )
+    named = site.root("SELECT account FROM galera_lease.lease_access WHERE account RLIKE '^t_'")
+    assert {row[0] for row in named} == set(sidecars)
     report = CheckReport(site.member)
     assert report.has_finding("WARN", "rights", "not confined", fix=f"--confine {site.name}")
+
+
+@pytest.mark.slice
+def test_no_work_stops_at_any_statement_of_the_upgrade(site):
+    """The printed SQL has the order of init. No statement may open an internal routine, either."""
+    site.released_init()
+    sidecar = add_account(site, "t_sidecar", role="galera_lease_sidecar")
+    operator = add_account(site, "t_operator", role="galera_lease_operator")
+    controller = add_account(site, "t_controller", role="galera_lease_controller")
+    reader = add_account(site, "t_reader", "SELECT ON galera_lease.leader")
+    for session in sidecar, operator, controller, reader:
+        session("USE galera_lease")
+    script = site.member.cli("init", "--print-sql").stdout.replace("<password>", "'unused'")
+    dba, epoch = Session(site.node), 0
+    for sql in statements_of(re.sub("; (EXECUTE|-- )", r";\n\1", script)):
+        assert works(dba(sql)), sql
+        if not re.match("CREATE|DROP|GRANT|EXECUTE|INSERT|REPLACE|FOR|IF", sql):
+            continue
+        epoch += 1
+        assert claim(sidecar, site.name, epoch, "m1") == (), sql
+        assert works(controller("BEGIN", f"CALL galera_lease.guard('{site.name}', {epoch})", "COMMIT")), sql
+        assert works(sidecar(FREE)) and works(operator(as_operator(site.name))) and works(reader(READ)), sql
+        internal = f"CALL galera_lease.move_epoch('{site.name}', 1000)"
+        assert Session(site.node, "t_sidecar")(internal) in (DENIED, TABLE_DENIED), sql
+    assert epoch > 100
 
 
 @pytest.mark.parametrize("printed", [False, True])
@@ -263,6 +290,14 @@ def test_old_dump_in_a_new_cluster_gets_no_role(site):
     site.init("--restored")
     assert_is_like_new(site.root)
     assert (leases_of(site, "sidecar"), leases_of(site, "t_operator")) == ({site.name}, set())
+
+
+def test_confine_says_that_a_grant_on_the_database_remains(site):
+    site.released_init()
+    send(site, "GRANT INSERT ON galera_lease.* TO sidecar@localhost")
+    assert "So it is not confined" in site.init("--confine", site.name)
+    assert works(login_as_sidecar(site)(as_sidecar(site.name)))
+    assert CheckReport(site.member).has_finding("WARN", "rights", "the whole schema", fix="REVOKE")
 
 
 def test_any_administrator_upgrades_and_confines(site):
@@ -359,7 +394,8 @@ def test_leader_goes_on_through_upgrade_and_confinement(group, lab, mixed_member
 def test_downgrade_of_a_new_installation(group, lab, mixed_members):
     old, new = mixed_members
     page = (ROOT / "docs/guides/upgrade.md").read_text().split("\n## Downgrade")[1].split("\n## ")[0]
-    give_role, take_execute = (textwrap.dedent(sql).encode() for sql in re.findall(r"(?s)```sql\n(.*?)```", page))
+    scripts = re.findall(r"(?s)```sql\n(.*?)```", page)
+    give_role, take_execute = (textwrap.dedent(sql).encode() for sql in scripts)
     node = new.node
     node.query("DROP USER IF EXISTS sidecar, sidecar@localhost")
     run_init(new)

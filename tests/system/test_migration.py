@@ -11,7 +11,7 @@ import pytest
 from cluster.extra_servers import PASSWORD
 from database import stored
 from database.installed_schema import REVISION, drop_schema, form_of, revision_of
-from database.sql_session import NO_REFERENCED_ROW, Session
+from database.sql_session import NO_REFERENCED_ROW, Session, statements_of
 from faults.db_faults import DDL_COUNT, global_variable
 from faults.failing_reads import LOST, Result
 from members import released
@@ -279,18 +279,6 @@ def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
 
 
 # ---- dumps
-
-
-def statements_of(dump):
-    delimiter, lines = ";", []
-    for line in dump.splitlines():
-        if line.startswith("DELIMITER "):
-            delimiter = line.split()[1]
-        elif lines or (line and not line.startswith(("--", "/*M!999999"))):
-            lines.append(line)
-            if line.endswith(delimiter):
-                yield "\n".join(lines).removesuffix(delimiter)
-                lines = []
 
 
 def load_and_claim(site, dump):

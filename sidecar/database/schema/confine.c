@@ -112,8 +112,11 @@ static int refuse_shared_name(struct sink *sink, const struct schema_plan *plan)
 
 int schema_confine_refuse(struct schema_work *w)
 {
-    return refuse_unknown_leases(w->sink, w->plan) ?: refuse_stranded_members(w)
-           ?: refuse_shared_name(w->sink, w->plan) ?: schema_previous_check_removal(w->sink, w->plan->sidecar.user);
+    int r = refuse_unknown_leases(w->sink, w->plan) ?: refuse_stranded_members(w);
+
+    if (r == 0)
+        r = refuse_shared_name(w->sink, w->plan);
+    return r == 0 ? schema_previous_check_removal(w->sink, w->plan->sidecar.user) : r;
 }
 
 /* ---------------------------------------------------------------- the change */

@@ -150,7 +150,9 @@ static int print_schema(struct sink *sink)
             continue;
         fputs("-- For an upgrade: new columns. Each account that can act as a sidecar keeps every lease.\n",
               sink->file);
-        r = schema_previous_print_columns(sink) ?: schema_previous_keep_leases(sink) ?: schema_access_follow_marks(sink);
+        r = schema_previous_print_columns(sink) ?: schema_previous_keep_leases(sink);
+        if (r == 0)
+            r = schema_access_follow_marks(sink);
     }
     if (r == 0)
         r = schema_migration_print_removal(sink);
@@ -165,10 +167,12 @@ static int print_lease_and_accounts(struct sink *sink, const struct schema_plan 
     int r = sink_insert_lease(sink, plan);
 
     if (r == 0)
-        r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan) ?: schema_previous_grant_lease(sink, plan);
+        r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan);
     if (r == 0)
-        r = plan->scope == SCHEMA_SCOPE_LEASE ? schema_access_add_lease(sink, plan->sidecar.user, plan->lease)
-                                              : schema_accounts_set_up(sink, plan);
+        r = schema_previous_grant_lease(sink, plan)
+                ?: plan->scope == SCHEMA_SCOPE_LEASE
+                   ? schema_access_add_lease(sink, plan->sidecar.user, plan->lease)
+                   : schema_accounts_set_up(sink, plan);
     fputs("\n", sink->file);
     return r;
 }

@@ -37,7 +37,7 @@ struct dialect_accounts {
     const char *count_foreign;  /* takes user and host. 1: it has privileges, and is no sidecars' account */
     /*
      * No format. Each account and role: User, Host, is_role, and what it may do in all databases: may_select,
-     * may_update, may_execute, may_reference.
+     * may_write, may_execute, may_reference.
      */
     const char *all;
     /*

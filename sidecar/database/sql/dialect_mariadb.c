@@ -23,7 +23,7 @@ static const struct dialect_schema schema = {
     .definer_privilege = "SET USER",
 };
 
-/* The bits of `access` are SELECT 0, UPDATE 2, REFERENCES 11, EXECUTE 18, and CREATE USER 25. */
+/* The bits of `access` are SELECT 0, the writes 1 to 3, REFERENCES 11, EXECUTE 18, and CREATE USER 25. */
 static const struct dialect_accounts accounts = {
     .hosts = "SELECT Host FROM mysql.global_priv WHERE User = '%s'",
     .login = "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s",
@@ -36,7 +36,7 @@ static const struct dialect_accounts accounts = {
         "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
         "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))",
     .all = "SELECT User, Host, Host = '' AS is_role, bits & 1 AS may_select,\n"
-           "    bits >> 2 & 1 AS may_update, bits >> 18 & 1 AS may_execute, bits >> 11 & 1 AS may_reference\n"
+           "    bits & 14 > 0 AS may_write, bits >> 18 & 1 AS may_execute, bits >> 11 & 1 AS may_reference\n"
            "    FROM (SELECT User, Host, COALESCE(JSON_VALUE(Priv, '$.access') | 0, 0) AS bits\n"
            "    FROM mysql.global_priv) g",
     .edges =

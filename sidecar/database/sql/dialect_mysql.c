@@ -58,7 +58,8 @@ static const struct dialect_accounts accounts = {
     /* A role is an account as CREATE ROLE leaves it. */
     .all = "SELECT User, Host, account_locked = 'Y' AND password_expired = 'Y'\n"
            "    AND authentication_string = '' AS is_role, Select_priv = 'Y' AS may_select,\n"
-           "    Update_priv = 'Y' AS may_update, Execute_priv = 'Y' AS may_execute,\n"
+           "    'Y' IN (Insert_priv, Update_priv, Delete_priv) AS may_write,\n"
+           "    Execute_priv = 'Y' AS may_execute,\n"
            "    References_priv = 'Y' AS may_reference FROM mysql.user",
     .edges = "SELECT TO_USER AS User, TO_HOST AS Host, FROM_USER AS Role, FROM_HOST AS RoleHost,\n"
              "    EXISTS (SELECT 1 FROM mysql.default_roles d WHERE d.USER = TO_USER AND d.HOST = TO_HOST\n"

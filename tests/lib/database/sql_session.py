@@ -74,3 +74,16 @@ def signal_text(connection, sql):
         cursor.execute(sql)
     assert caught.value.args[0] == SIGNAL, caught.value
     return caught.value.args[1]
+
+
+def statements_of(script):
+    """Of a dump, or of the printed SQL."""
+    delimiter, lines = ";", []
+    for line in script.splitlines():
+        if line.startswith("DELIMITER "):
+            delimiter = line.split()[1]
+        elif lines or (line and not line.startswith(("--", "/*M!999999"))):
+            lines.append(line)
+            if line.endswith(delimiter):
+                yield "\n".join(lines).removesuffix(delimiter)
+                lines = []
