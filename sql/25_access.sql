@@ -37,11 +37,11 @@ BEGIN
                      WHERE CAST(name AS BINARY) = name_bytes AND dump_mark + 0 = 1) THEN 'restored'
         END AS cause LIMIT 1) verdict WHERE cause IS NOT NULL LIMIT 1;
     IF refusal = 'loading' THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        SIGNAL SQLSTATE '55006' SET MESSAGE_TEXT =
             'galera_lease: a dump is being loaded, so no member may lead. When that has ended or failed: '
-            'galera-lease init';
+            'galera-lease init --restored';
     ELSEIF refusal = 'restored' THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT =
             'galera_lease: a dump has set this lease back, so no member may lead. To end that: '
             'galera-lease init';
     ELSEIF refusal IS NOT NULL THEN

@@ -292,23 +292,4 @@ BEGIN
     END LOOP;
 END$$
 
--- R8.5
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.raise_epoch(
-        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED)
-    MODIFIES SQL DATA
-    SQL SECURITY INVOKER
-    COMMENT 'for galera-lease init, after a restore'
-BEGIN
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
-
-    CALL galera_lease.preload();
-    START TRANSACTION;
-    UPDATE IGNORE galera_lease.lease SET dump_mark = 0 WHERE name = lease_key;
-    CALL galera_lease.move_epoch(lease_key, new_epoch);
-    COMMIT;
-    -- R10.5: the restored rows are of sidecars that have ended since. A new one need not watch its row.
-    UPDATE galera_lease.member SET incarnation = x'00' WHERE lease = lease_key;
-END$$
-
 DELIMITER ;

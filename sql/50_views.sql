@@ -326,7 +326,8 @@ WHERE f.bad_columns <> '';
 -- The lease row as the sidecar reads it.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.lease_and_epoch AS
-SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms, l.state, l.target, l.hold_until,
+SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms,
+       IF(l.dump_mark + 0 = 1, 'restored', l.state) AS state, l.target, l.hold_until,
        l.hold_reason, l.created_at, l.acquired_at, l.renewed_at,
        (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table,
        l.pulse_ttl_ms, l.mark, l.stopped_at, l.retired_at, l.retired_by, l.reviving, l.sync

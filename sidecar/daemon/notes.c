@@ -50,7 +50,7 @@ static const struct note_text {
          "The database went back to an older epoch. The next start takes an epoch above all known ones",
          "Find the restore or crash, then run {alarm ack} --reason TEXT"},
     [LEASE_NOTE_NO_ROW] = {LOG_LEVEL_ERROR, "The row of this lease is gone. No member can lead",
-                           "Find the cause, then run {init}"},
+                           "Find the cause, then run {init}; after a restore, with --restored"},
     [LEASE_NOTE_UNSTOPPED] =
         {LOG_LEVEL_ERROR,
          "The stop is not confirmed. The guardian fences the controller before the lease is released",

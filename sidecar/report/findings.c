@@ -10,6 +10,7 @@
 
 static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_UNREAD] = {"unknown", FINDING_SKIP, FINDING_SKIP, "members"},
+    [REPORT_RESTORED] = {"restored", FINDING_FAIL, FINDING_FAIL, "lease"},
     [REPORT_OUTAGE] = {"outage", FINDING_FAIL, FINDING_FAIL, "members"},
     [REPORT_STALL] = {"write-stall", FINDING_WARN, FINDING_WARN, "stall"},
     [REPORT_STALL_WITHOUT_PULSES] = {"write-stall", FINDING_WARN, FINDING_FAIL, "stall"},

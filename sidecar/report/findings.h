@@ -28,6 +28,7 @@ enum finding_level {
 
 enum report_kind {
     REPORT_UNREAD,
+    REPORT_RESTORED,
     REPORT_OUTAGE,
     REPORT_STALL,
     REPORT_STALL_WITHOUT_PULSES,

@@ -336,6 +336,10 @@ static void add_hold_findings(const struct lease_facts *f, struct lease_report *
 void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
 {
     ret->count = 0;
+    if (f->load.reason) {
+        report_add(ret, REPORT_RESTORED, NULL, f->load.remedy, "%s", f->load.reason);
+        return;
+    }
     if (f->row_unknown) {
         report_add(ret, REPORT_UNREAD, NULL, NULL,
                    "the state of the lease is unknown: its row cannot be read");

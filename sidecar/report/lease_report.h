@@ -36,6 +36,10 @@ struct lease_facts {
         const char *reason, *remedy; /* why it does not lead, and what to do */
     } local;
 
+    struct {
+        const char *reason, *remedy;
+    } load; /* the load of a dump has closed the lease. The other facts are then of no use */
+
     const char *endpoint, *unusable_reason; /* why no member can lead through that endpoint */
     const char *stall_cause;                /* a clause that begins with "; " */
     bool all_nodes_current;                 /* no node is behind, or takes part in a state transfer */

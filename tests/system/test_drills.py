@@ -442,8 +442,10 @@ def test_restore_into_a_new_cluster(site):
 
 @drill()
 def test_restore_without_init(site):
-    """An epoch is used twice. The leader restarts once the member that knows it has returned."""
+    """A copy of the files has no dump's mark, so an epoch is used twice. The leader restarts once the member
+    that knows it has returned."""
     _, _, second, third = lose_an_epoch(site, "galera_lease", "lease", "epoch", "member")
+    site.lab.nodes[0].query("UPDATE IGNORE galera_lease.lease SET dump_mark = 0")
     third.start()
     site.settle()
     used, again = spans(site.group)[-2:]

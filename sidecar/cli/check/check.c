@@ -54,8 +54,12 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
                                 .all_nodes_current = all_nodes_current(facts)};
 
     ret->count = 0;
-    if (!d->connected || !d->lease_found) /* check_schema() says why */
+    if (answer_closed_by_load(d->lease_error)) {
+        lease.load.reason = d->lease_error_text;
+        lease.load.remedy = remedy_for(d->lease_error);
+    } else if (!d->connected || !d->lease_found) { /* check_schema() says why */
         return;
+    }
     check_describe_stall_cause(facts, cause, sizeof cause);
     lease_facts_add_host(&lease, facts->config,
                          (struct local_sidecar){h->sidecar_running || h->status_unknown,

@@ -103,6 +103,8 @@ static void check_lease(const struct check_facts *facts, struct findings *f)
     const struct database_facts *d = &facts->database;
     uint64_t ttl_ms = facts_ttl_ms(facts);
 
+    if (answer_closed_by_load(d->lease_error)) /* the report has it */
+        return;
     if (d->lease_error) {
         const char *remedy =
             answer_permanent(d->lease_error) || d->lease_error == ER_NO_SUCH_USER
@@ -125,6 +127,10 @@ static void check_lease(const struct check_facts *facts, struct findings *f)
         findings_add(f, FINDING_FAIL, "lease", NULL, advise(CHECK_INIT_REMEDY),
                      "the epoch table has no epoch for this lease: guarded work is refused, and a claim may "
                      "be, too");
+    else if (d->row.epoch_table == d->row.version.epoch + 1 && d->row.state == LEASE_ROW_FREE &&
+             !d->row.holder[0])
+        findings_add(f, FINDING_NOTE, "lease", NULL, NULL,
+                     "it was reopened after a restore. Members watch it for a ttl before the next start");
     else if (d->row.epoch_table != d->row.version.epoch)
         findings_add(
             f, FINDING_FAIL, "lease", NULL,

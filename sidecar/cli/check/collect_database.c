@@ -138,7 +138,8 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
     struct blocking_error error = {0};
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
-    if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER) {
+    if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER ||
+        answer_closed_by_load(error.error)) {
         d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
         utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
     }

@@ -22,7 +22,7 @@ bool dba_has_prepared(const struct cli_options *o)
 static int verify_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
 {
     struct schema_inventory schema;
-    struct blocking_error error;
+    struct blocking_error error = {0};
     struct lease_row row;
     bool found = false;
 
@@ -32,6 +32,8 @@ static int verify_schema_and_lease(const struct cli_options *o, struct blocking 
 
     if (current)
         blocking_read_lease(db, true, lease, &row, &found, &error);
+    if (answer_closed_by_load(error.error))
+        return session_print_error("nothing was changed", BLOCKING_FAILED, &error);
     int r = session_require_reads(db, "cannot tell whether the database is prepared, so nothing was changed");
 
     if (r != CLI_OK || found)

@@ -1,5 +1,4 @@
 /* init: prepares the database, once. Needs the right to create schemas and accounts. */
-#include <inttypes.h>
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
@@ -347,20 +346,6 @@ static int explain_result(const struct cli_options *o, const struct schema_plan 
     }
 }
 
-static int raise_epoch_if_restored(const struct config *c, struct blocking *db, bool told)
-{
-    uint64_t epoch = 0;
-    int r = raise_epoch_after_restore(db, c, told, &epoch);
-
-    if (epoch != 0)
-        output_error("%s. The next leader of %s starts above epoch %" PRIu64
-                     ", and raises the alarm regression",
-                     told ? "the database may have lost epochs"
-                          : "the tables are newer than the last write of the lease, as after a restore",
-                     c->name, epoch);
-    return r;
-}
-
 static int apply_schema(const struct cli_options *o, const struct config *c, struct schema_plan *plan,
                         struct blocking *db, bool with_other_nodes)
 {
@@ -382,7 +367,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
             old_cluster, new_cluster);
-    r = raise_epoch_if_restored(c, db, o->restored);
+    r = raise_epoch_after_restore(db, c, o->restored);
     if (r == CLI_OK)
         r = verify_socket_login(c, db);
     if (r == CLI_OK && with_other_nodes)
@@ -470,7 +455,11 @@ static int preview(const struct cli_options *o, const struct config *c, const st
     bool writes_routines = false;
     struct blocking_error error = {0};
     char step[SCHEMA_STEP_SIZE];
-    int r = schema_preview(db, plan, &writes_routines, step, &error);
+    int r = raise_epoch_require_ended_load(db, o->restored);
+
+    if (r != CLI_OK)
+        return r;
+    r = schema_preview(db, plan, &writes_routines, step, &error);
 
     if (r != SCHEMA_OK)
         return explain_result(o, plan, db, r, step, &error);
@@ -540,6 +529,8 @@ static int run(const struct cli_options *o, bool previewed)
         return r;
     set_account_hosts(o, &config, host, &plan);
     r = previewed ? CLI_OK : preview(o, &config, &plan, db);
+    if (r == CLI_OK)
+        r = raise_epoch_prepare(db, &config, o->restored);
     return r == CLI_OK ? apply_schema(o, &config, &plan, db, !previewed) : r;
 }
 

@@ -75,9 +75,42 @@ static void log_old_schema(struct sidecar *sc, const struct client_answer *a)
                   "lease=%s endpoint=%s why=%s", sc->config->name, a->endpoint, LOG_QUOTE(a->text));
 }
 
+/* Early in a load, the lease can still be read. So only a write proves that such a load is over. */
+static bool shows_open_lease(const struct errors *e, const struct client_answer *a)
+{
+    if (a->kind == CLIENT_READ)
+        return a->outcome == LEASE_RESULT_NO_ROW ||
+               (a->outcome == LEASE_RESULT_OK && e->load_code == WORKER_ERROR_RESTORED);
+    return (a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT) &&
+           (a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH);
+}
+
+/* Logs the begin of a load, its end, and the reopening of the lease, once each. */
+static void track_load(struct sidecar *sc, const struct client_answer *a)
+{
+    struct errors *e = &sc->errors;
+    unsigned code = answer_closed_by_load(a->error) ? a->error : shows_open_lease(e, a) ? 0 : e->load_code;
+
+    if (code == e->load_code)
+        return;
+    e->load_code = code;
+    sc->status_due = true;
+    if (code == 0) {
+        sc->heartbeat_due = true;
+        log_info("reopened", "The load of a dump no longer closes the lease", NULL, "lease=%s",
+                 sc->config->name);
+        return;
+    }
+    log_error(code == WORKER_ERROR_LOADING ? "loading" : "restored",
+              code == WORKER_ERROR_LOADING ? "A dump is being loaded. No member can renew or take the lease"
+                                           : "A dump has set the lease back. No member can renew or take it",
+              remedy_for(code), "lease=%s endpoint=%s", sc->config->name, a->endpoint ? a->endpoint : "-");
+}
+
 void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
 {
-    if (a->error == 0)
+    track_load(sc, a);
+    if (a->error == 0 || answer_closed_by_load(a->error))
         return;
     sc->errors.database_code = a->error;
     sc->errors.database_stage = a->stage;

@@ -15,6 +15,7 @@ struct errors {
     int64_t last_at_s;      /* seconds since 1970; 0: there was none */
     unsigned database_code; /* of the last database error */
     enum answer_stage database_stage;
+    unsigned load_code; /* the error with which the load of a dump has closed the lease; 0: it is open */
     struct {
         char text[ERRORS_TEXT_SIZE];
         uint64_t at_ns;
@@ -38,4 +39,9 @@ static inline const char *errors_last(const struct errors *errors)
 static inline int64_t errors_last_at_s(const struct errors *errors)
 {
     return errors->last_at_s;
+}
+
+static inline unsigned errors_load_code(const struct errors *errors)
+{
+    return errors->load_code;
 }

@@ -2,7 +2,10 @@
 
 #include "daemon/controller/copy_watch.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
 #include "daemon/status/status.h"
+#include "database/link/dump_load.h"
+#include "database/link/remedy.h"
 #include "report/lease_report.h"
 #include "util/format.h"
 
@@ -107,6 +110,7 @@ void lease_facts_make_report(struct sidecar *sc, struct view *v)
                                           .leads = v->role == LEASE_LEADER,
                                           .reason = v->details.why_not[0] ? v->details.why_not : NULL,
                                           .remedy = v->details.remedy[0] ? v->details.remedy : NULL}};
+    unsigned load = errors_load_code(&sc->errors);
     const struct rows_member *read = client_members(sc->client, &facts.member_count);
 
     memcpy(members, read, facts.member_count * sizeof *read);
@@ -121,6 +125,10 @@ void lease_facts_make_report(struct sidecar *sc, struct view *v)
     v->details.crash_loop = k->summary.crash_loop;
     v->details.alarms = k->summary.alarms;
     v->details.alarms_known = !facts.alarms_unknown;
+    if (load != 0) {
+        facts.load.reason = dump_load_describe(load);
+        facts.load.remedy = remedy_for(load);
+    }
     lease_report_make(&facts, &v->report);
     if (!facts.row_unknown)
         v->details.crash_loop_reported = report_has(&v->report, REPORT_CRASH_LOOP);

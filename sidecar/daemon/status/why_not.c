@@ -160,7 +160,7 @@ static const struct {
     [LEASE_STATUS_ROW_UNREAD] = {.explain = explain_unread},
     [LEASE_STATUS_DATABASE_SILENT] = {.explain = explain_unread},
     [LEASE_STATUS_NAME_UNKNOWN] = {.explain = explain_unknown_name},
-    [LEASE_STATUS_NO_ROW] = {.remedy = "run {init}"},
+    [LEASE_STATUS_NO_ROW] = {.remedy = "run {init}; after a restore, with --restored"},
     [LEASE_STATUS_PULSE_UNREADABLE] = {.remedy = "run {init}"},
     [LEASE_STATUS_NO_SYNC] = {ROWS_REASON_NO_SYNC, .remedy = SYNC_SUMMARY_JOIN_REMEDY},
     [LEASE_STATUS_STOPPED] = {.remedy = STOP_TEXT_START_REMEDY},
@@ -230,6 +230,9 @@ struct why_not why_not_explain(const struct sidecar *sc)
         explain_condition(condition, &w);
     if (!w.remedy[0] && is_waiting_for_long_ttl(l))
         set_remedy(&w, advise("wait; or " REMEDY_RELEASE));
+    /* The last row that this member has read says nothing now. The report has the remedy. */
+    if (errors_load_code(&sc->errors) != 0 && l->role == LEASE_FOLLOWER)
+        w = (struct why_not){.reason = "The load of a dump has closed the lease."};
     if (lease_awaits_package(l)) {
         w.code = packages_wait_is_overdue(sc) ? ROWS_REASON_UPGRADE_OVERDUE : ROWS_REASON_UPGRADING;
         SET_REASON(&w, "The controller was stopped while a package manager runs, and waits for it.");

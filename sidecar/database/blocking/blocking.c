@@ -343,7 +343,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
     if (r != BLOCKING_OK)
-        return remember_failure(db, r, ret_error);
+        return answer_closed_by_load(ret_error->error) ? r : remember_failure(db, r, ret_error);
     *ret_found = table->rows > 0;
     if (!*ret_found)
         return BLOCKING_OK;

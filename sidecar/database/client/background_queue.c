@@ -201,8 +201,9 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
     if (result->outcome == LEASE_RESULT_OK || result->outcome == LEASE_RESULT_MISMATCH ||
         answer_permanent(result->error))
         return false;
-    if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT)
-        return true; /* a stall or a backup may last for hours */
+    if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT ||
+        answer_closed_by_load(result->error))
+        return true; /* a stall, a backup or a restore may last for hours */
     return answer_must_close(result->error) || entry->tries++ < RETRIES_MAX;
 }
 

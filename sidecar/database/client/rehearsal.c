@@ -91,7 +91,8 @@ bool rehearsal_is_refusal(const struct worker_result *result)
 
     return error != 0 && !answer_connection_lost(error) && !is_conflict(error) &&
            !answer_interrupted(error) && !result->non_primary && !joins_or_leaves &&
-           error != ER_LOCK_WAIT_TIMEOUT && error != ER_STATEMENT_TIMEOUT && error != WORKER_ERROR_STALLED;
+           error != ER_LOCK_WAIT_TIMEOUT && error != ER_STATEMENT_TIMEOUT && error != WORKER_ERROR_STALLED &&
+           !answer_closed_by_load(error);
 }
 
 /*

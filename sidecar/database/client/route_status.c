@@ -21,11 +21,12 @@ static bool is_own_refusal(unsigned error)
 
 /*
  * Has the server rejected us for a reason that an operator must fix? A lost connection or quorum does not
- * count: it is temporary, and the lease logic handles it anyway.
+ * count: it is temporary, and the lease logic handles it anyway. The load of a dump is no fault of a server.
  */
 static bool is_rejection(const struct worker_result *result)
 {
-    return !result->non_primary && !answer_disconnected(result->error) && remedy_for(result->error) != NULL;
+    return !result->non_primary && !answer_disconnected(result->error) &&
+           !answer_closed_by_load(result->error) && remedy_for(result->error) != NULL;
 }
 
 /*
@@ -84,6 +85,8 @@ void route_record_result(struct route *route, size_t endpoint, const struct work
     update_unusable(route, endpoint, result);
     route_slow_record_result(route, result);
     route_stall_record_result(route, endpoint, result);
+    if (answer_closed_by_load(result->error)) /* that is no fault of the endpoint */
+        return;
     route->status.endpoints[endpoint].error = result->error;
     memcpy(route->status.endpoints[endpoint].error_text, result->text, sizeof(result->text));
     route->status.endpoints[endpoint].failures += result->error != 0;

@@ -31,6 +31,8 @@ static const struct {
     {ER_CHECKREAD, ROLLED_BACK},
     {ER_USER_LIMIT_REACHED, ROLLED_BACK | SERVER_FULL}, /* checked before the statement */
     {WORKER_ERROR_STALLED, ROLLED_BACK},
+    {WORKER_ERROR_LOADING, ROLLED_BACK},
+    {WORKER_ERROR_RESTORED, ROLLED_BACK},
     /* the statement never ran, or broke a rule: privileges, names, syntax, constraints */
     {ER_DBACCESS_DENIED_ERROR, INVALID},
     {ER_NO_DB_ERROR, INVALID},
@@ -115,7 +117,8 @@ bool answer_permanent(unsigned error)
 
 bool answer_disconnected(unsigned error)
 {
-    return (error >= CR_MIN_ERROR && error <= CR_MAX_ERROR) || error >= CER_MIN_ERROR;
+    return (error >= CR_MIN_ERROR && error <= CR_MAX_ERROR) ||
+           (error >= CER_MIN_ERROR && !answer_closed_by_load(error));
 }
 
 bool answer_must_close(unsigned error)

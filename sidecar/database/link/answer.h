@@ -42,6 +42,8 @@ enum {
     WORKER_ERROR_CLOCK_BEHIND = 65015,   /* by this host's clock, that certificate is not yet valid */
     WORKER_ERROR_UNVERIFIED = 65016,     /* TLS is not turned off, but nothing could verify the server */
     WORKER_ERROR_OLD_SCHEMA = 65017,     /* only init can work on this schema (schema_age.h) */
+    WORKER_ERROR_LOADING = 65018,        /* a dump is being loaded, or its load has failed (dump_load.h) */
+    WORKER_ERROR_RESTORED = 65019,       /* the lease comes from a dump, and waits for its new epoch */
     WORKER_ERROR_STALLED = 65020,        /* not sent: our earlier statement still hangs on this node */
 };
 
@@ -132,6 +134,12 @@ static inline bool answer_interrupted(unsigned error)
 
 /* The database has refused to let us take the lease, because it is stopped or retired (R16). */
 bool answer_blocked(unsigned error, const char *text);
+
+/* The load of a dump has closed the lease. The same statement can succeed once init has reopened it. */
+static inline bool answer_closed_by_load(unsigned error)
+{
+    return error == WORKER_ERROR_LOADING || error == WORKER_ERROR_RESTORED;
+}
 
 /* The server or the account has no free connection. */
 bool answer_server_full(unsigned error);

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "database/link/backoff.h"
+#include "database/link/dump_load.h"
 #include "database/link/password_tls.h"
 #include "database/link/pins.h"
 #include "database/link/resolver.h"
@@ -102,6 +103,10 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
 
     if (error == 0)
         return fill_error(result, outcome, CR_SERVER_LOST, "connection lost");
+    unsigned closed = error == ER_SIGNAL_EXCEPTION ? dump_load_error_of(mysql_sqlstate(link->mysql)) : 0;
+
+    if (closed)
+        return fill_error(result, outcome, closed, dump_load_describe(closed));
     /* We are logged in already, so this "access denied" is about the definer of a view. */
     if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ)
         return fill_error(

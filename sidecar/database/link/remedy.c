@@ -151,6 +151,11 @@ static const struct remedy remedies[] = {
     {WORKER_ERROR_OLD_SCHEMA,
      "run {init} on one host: it upgrades the schema, or says what must come first. Running sidecars then "
      "join by themselves"},
+    {WORKER_ERROR_LOADING,
+     "when the load has ended, run {init} on one host. If it has failed, load the dump again first, or go on "
+     "with what it has left: {init --restored}"},
+    {WORKER_ERROR_RESTORED,
+     "run {init} on one host: it raises the epoch. Running sidecars then elect a leader, after one ttl"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " REMEDY_RELEASE},
     {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL,

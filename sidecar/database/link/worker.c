@@ -13,6 +13,7 @@
 
 #include "database/link/admission.h"
 #include "database/link/backoff.h"
+#include "database/link/dump_load.h"
 #include "database/link/link.h"
 #include "database/link/local_account.h"
 #include "database/link/replication.h"
@@ -134,6 +135,8 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
     schema_age_explain_error(&worker->link, result);
+    if (dump_load_explain(&worker->link, worker->op_sql, result))
+        ok = false;
     if (ok && !causal)
         result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)
@@ -331,7 +334,7 @@ enum worker_scope worker_error_scope(unsigned error)
 {
     if (error == 0 || error == ER_LOCK_DEADLOCK)
         return WORKER_SCOPE_NONE;
-    if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA_VERSION ||
+    if (answer_permanent(error) || answer_closed_by_load(error) || error == WORKER_ERROR_SCHEMA_VERSION ||
         error == WORKER_ERROR_PARTIAL_SCHEMA || error == WORKER_ERROR_OLD_SCHEMA ||
         error == WORKER_ERROR_MALFORMED || error == WORKER_ERROR_ENGINE)
         return WORKER_SCOPE_DATABASE;

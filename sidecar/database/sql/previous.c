@@ -16,6 +16,7 @@
 #define OF_START(c)       KEEP_IF("$27 = 'never'", c)
 #define OF_LATER_EPOCH(c) KEEP_IF("epoch > $9", c)
 #define SELFTEST(step)    "selftest_write('" step "', " /* $1 is the argument after the step */
+#define SECONDS_SINCE(at) "GREATEST(0, TIMESTAMPDIFF(SECOND, MAX(" at "), UTC_TIMESTAMP()))"
 #define INSERT_PULSE(prefix, rows)                                                                           \
     "EXECUTE IMMEDIATE CONCAT('" prefix "INSERT INTO galera_lease.pulse_', MD5($1), ' " rows "'); "
 
@@ -88,6 +89,11 @@ static const struct replacement {
      "CALL galera_lease.prune_requests($*); "
      "BEGIN DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; CALL galera_lease.prune_receipts(); END; END",
      .only_mariadb = true},
+    {"raise_epoch(",
+     "CALL galera_lease.raise_epoch($1, (SELECT 1000 + GREATEST("
+     "MAX(COALESCE(e.epoch, l.epoch)) + 10 * " SECONDS_SINCE("COALESCE(l.renewed_at, l.created_at)") ", "
+     "10 * " SECONDS_SINCE("l.created_at") ") "
+     "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = $1))"},
     {"write_nothing(",
      "START TRANSACTION; INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
      "VALUES ('', 0, '', 'proof', UTC_TIMESTAMP(3)); "

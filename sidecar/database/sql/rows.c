@@ -95,6 +95,11 @@ static void decode_block(const char *text, struct lease_row *row)
         strcpy(row->retired_by, text + 3);
 }
 
+bool rows_lease_is_restored(const struct table *table)
+{
+    return table_equals(table, 0, 4, ROWS_STATE_RESTORED);
+}
+
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row)
 {
     struct lease_row out = {};

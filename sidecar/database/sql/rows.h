@@ -146,6 +146,10 @@ uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row);
 
 /* Decoders. On false the output is unchanged. The column order is as in statement.h. */
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);
+
+/* The state that the view lease_and_epoch gives to a row from a dump. Such a row cannot be decoded. */
+#define ROWS_STATE_RESTORED "restored"
+bool rows_lease_is_restored(const struct table *table);
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
 

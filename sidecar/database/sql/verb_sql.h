@@ -70,26 +70,6 @@
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
     "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
 
-/*
- * The fourth column guesses whether the lease was restored from a backup, so that its epoch must be raised. A
- * restore creates the tables again, so they are newer than the last renewal. A state transfer, DDL on all
- * three tables, or a wrong clock can look the same. An idle lease then gets a needless new epoch and an
- * alarm. A lease with retired_at set never counts as restored: its controller still runs, without the lease.
- * That controller's transactions check their epoch with the procedure guard(), and would fail after a new
- * one.
- */
-#define RESTORED_LEASE_SQL                                                                                   \
-    "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \
-    "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
-    "CONVERT_TZ((SELECT MIN(create_time) FROM information_schema.tables WHERE table_schema = "               \
-    "'galera_lease' AND table_name IN ('lease', 'epoch', 'guard')), @@time_zone, '+00:00')) IS TRUE, "       \
-    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
-    "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
-    "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s' "       \
-    "ORDER BY e.epoch DESC LIMIT 1"
-
-#define RAISE_EPOCH_SQL "CALL galera_lease.raise_epoch('%s', %" PRIu64 ")"
-
 /* ---- enable and disable ---- */
 
 #define LEASE_EXISTS_SQL "SELECT 1 FROM galera_lease.lease WHERE name = '%s'"

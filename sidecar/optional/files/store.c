@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
+#include "database/link/dump_load.h"
 #include "database/link/remedy.h"
 #include "database/sql/statement.h"
 #include "database/sql/sync_sql.h"
@@ -33,6 +34,12 @@ enum sync_result store_new_token(uint64_t *ret, struct problem *problem)
     return SYNC_OK;
 }
 
+static enum sync_result explain_load(unsigned error, struct problem *problem)
+{
+    sync_describe(problem, remedy_for(error), "The files wait: %s", dump_load_describe(error));
+    return SYNC_RETRY;
+}
+
 static enum sync_result explain_error(struct store *s, const struct blocking_error *e,
                                       struct problem *problem)
 {
@@ -41,6 +48,8 @@ static enum sync_result explain_error(struct store *s, const struct blocking_err
     bool lost_race = blocking_is_conflict(e) || e->error == ER_NO_REFERENCED_ROW_2;
     const char *remedy = remedy_at(e->stage, e->error);
 
+    if (answer_closed_by_load(e->error))
+        return explain_load(e->error, problem);
     s->broken = !lost_race && !lacks_part && e->error != ER_SIGNAL_EXCEPTION;
     if (lacks_part)
         return sync_fail(problem, advise("Run {init}"), "The schema has no tables for files: %s", e->text);
@@ -197,6 +206,8 @@ enum sync_result store_read(struct store *s, bool causal, struct problem *proble
         return r;
     if (t->rows == 0)
         return sync_fail(problem, advise("Run {init}"), "The database has no lease %s", s->lease);
+    if (table_equals(t, 0, STATE, ROWS_STATE_RESTORED))
+        return explain_load(WORKER_ERROR_RESTORED, problem);
     s->stored = (struct sync_stored){.epoch = number_at(t, 0, EPOCH),
                                      .other_holder = table_text(t, 0, HOLDER)[0] &&
                                                      !table_equals(t, 0, HOLDER, s->member),

@@ -67,6 +67,12 @@ CALLS = (
     "CALL touch_guard('a', 4)",
     "COMMIT",
     "CALL raise_epoch('a', 5)",  # it only deletes that row
+    "UPDATE lease SET dump_mark = 1",
+    "DELETE FROM sidecar_account",
+    "UPDATE request SET outcome = '' WHERE origin = 'drill'",
+    "INSERT INTO timer SET lease = 'a', name = 't', job = '', outcome = 'none', covered_until = NOW(), "
+    "epoch = 1",
+    "CALL raise_epoch('a', NULL)",
     *write_lease(1 << 63),  # that damages the row
     f"CALL release_stopped('a', {1 << 63}, 'x')",
     "UPDATE request SET asked_at = '2000-01-01', finished_at = NULL",

@@ -105,6 +105,8 @@ HARMLESS = {
 INTERNAL = {
     "add_lease": Call("'new', 6000"),
     "raise_epoch": Call("{lease}, 9"),
+    "forget_dumped_work": Call("{lease}"),
+    "choose_epoch": reads("{lease}, @epoch"),
     "move_epoch": Call("{lease}, 9"),
     "repair_version": Call("{lease}", STOPPED),
     "change_lease": Call("{lease}, " + CLAIM + ", @matches"),
