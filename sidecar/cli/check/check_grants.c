@@ -28,10 +28,8 @@ static size_t check_missing_rights(const struct check_facts *facts, const struct
 
     if (!selects || !executes)
         findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                     "the account lacks %s on galera_lease.*",
-                     selects    ? "EXECUTE"
-                     : executes ? "SELECT"
-                                : "SELECT and EXECUTE");
+                     "the account lacks %s%s%s on galera_lease.*", selects ? "" : "SELECT",
+                     selects || executes ? "" : " and ", executes ? "" : "EXECUTE");
     else if (c->access == LEASE_ACCESS_DENIED)
         findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
                      "the account has no row for the lease %s in galera_lease.lease_access, so no member "
