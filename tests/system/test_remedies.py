@@ -15,7 +15,7 @@ from members.sidecars import BINARY, wait_for
 
 pytestmark = [pytest.mark.ci, pytest.mark.slice]
 
-STATEMENT = re.compile(r"(?:ALTER USER IF EXISTS|REVOKE) .*?;|SET GLOBAL \w+ = \w+|FLUSH PRIVILEGES")
+STATEMENT = re.compile(r"(?:ALTER USER IF EXISTS|GRANT|REVOKE) .*?;|SET GLOBAL \w+ = \w+|FLUSH PRIVILEGES")
 VERB = re.compile(r"galera-lease (init(?: --change-password)? --config \S*\w(?: --socket \S*\w)?)")
 NO_LIMITS = "WITH MAX_USER_CONNECTIONS 0 MAX_QUERIES_PER_HOUR 0"
 

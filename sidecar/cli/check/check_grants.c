@@ -44,17 +44,39 @@ static bool grant_writes(const char *grant)
            schema_grant_includes(grant, "DELETE", NULL);
 }
 
-/* A line of SHOW GRANTS may end with the password's hash, and with options. */
-static const char *format_revoke(const char *grant, char ret[FINDING_TEXT_SIZE])
+/* What a database grant can have, besides SELECT, EXECUTE and REFERENCES. */
+#define OTHER_RIGHTS                                                                                         \
+    "INSERT, UPDATE, DELETE, CREATE, DROP, INDEX, ALTER, CREATE TEMPORARY TABLES, LOCK TABLES, "             \
+    "CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EVENT, TRIGGER"
+
+/*
+ * A line of SHOW GRANTS may end with the password's hash, and with options. On the current schema, a wide
+ * grant includes the rights that the sidecars need, and the remedy must never take those away.
+ */
+static const char *format_revoke(const struct catalog_facts *c, const char *grant, bool is_previous,
+                                 char ret[FINDING_TEXT_SIZE])
 {
+    char object[GRANT_OBJECT_SIZE], account[FINDING_TEXT_SIZE];
     const char *rights = grant + strlen("GRANT "), *to = strstr(grant, " TO `");
     const char *end = to ? strstr(to, "` ") ?: strrchr(to, '`') : NULL;
+    enum grant_scope scope = schema_grant_scope(grant, object);
 
     if (!end)
         return "REVOKE them";
-    return format_text(ret, FINDING_TEXT_SIZE, "a sidecar does not need them: REVOKE %.*s FROM %.*s;",
-                       (int)(to - rights), rights, (int)(end + 1 - (to + strlen(" TO "))),
-                       to + strlen(" TO "));
+    format_text(account, sizeof account, "%.*s", (int)(end + 1 - (to + strlen(" TO "))), to + strlen(" TO "));
+    /* A REFERENCES that is left would mark the account, and the next init would confine it (R39). */
+    if (!is_previous && scope == GRANT_ON_SCHEMA)
+        return format_text(ret, FINDING_TEXT_SIZE,
+                           "a sidecar does not need them: REVOKE " OTHER_RIGHTS
+                           "%s ON galera_lease.* FROM %s;",
+                           c->access == LEASE_ACCESS_OTHERS_TOO ? ", REFERENCES" : "", account);
+    if (!is_previous && scope == GRANT_ON_ALL)
+        return format_text(ret, FINDING_TEXT_SIZE,
+                           "a sidecar needs less: GRANT SELECT, EXECUTE ON galera_lease.* TO %s; "
+                           "REVOKE %.*s FROM %s;",
+                           account, (int)(to - rights), rights, account);
+    return format_text(ret, FINDING_TEXT_SIZE, "a sidecar does not need them: REVOKE %.*s FROM %s;",
+                       (int)(to - rights), rights, account);
 }
 
 static size_t check_excess_grants(const struct catalog_facts *c, bool is_previous, struct findings *f)
@@ -84,7 +106,7 @@ static size_t check_excess_grants(const struct catalog_facts *c, bool is_previou
             continue;
         count++;
         findings_add(f, FINDING_WARN, "rights", NULL,
-                     format_revoke(c->grants[i], (char[FINDING_TEXT_SIZE]){""}),
+                     format_revoke(c, c->grants[i], is_previous, (char[FINDING_TEXT_SIZE]){""}),
                      "the account has %s: its password is enough to let a stale controller commit", what);
     }
     return count;
