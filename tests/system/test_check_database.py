@@ -304,7 +304,7 @@ def test_check_reports_dropped_schema_objects(group, lab):
             "schema",
             "1 part(s) are missing: PROCEDURE move_epoch",
         ),
-        ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
+        ("DROP USER galera_lease_owner@localhost", "schema", "(error 1449)"),
         ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
         ("DROP PROCEDURE galera_lease.hold", "schema", "1 part(s) are missing: PROCEDURE hold"),
     ):

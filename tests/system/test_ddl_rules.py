@@ -40,6 +40,11 @@ NOT_COMMITTED = (
     "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce = LEFT",
     # Only if the procedure add_lease is missing.
     "database/schema/sink.c: INSERT INTO galera_lease.lease",
+    # Only for an upgraded account, or after a restore. These tables have no foreign key.
+    "database/schema/access.c: INSERT IGNORE INTO galera_lease.sidecar_account (name) SELECT User",
+    "database/schema/access.c: DELETE FROM galera_lease.lease_access",
+    "database/schema/confine.c: DELETE FROM galera_lease.lease_access",
+    "database/schema/previous.c: INSERT IGNORE INTO galera_lease.lease_access",
     # Only with a quick ttl. It is the other renewal, with one more column.
     "renew_lease: UPDATE galera_lease.lease",
     # Only for MySQL.

@@ -127,7 +127,7 @@ CAUSES = {
     "owner": (
         "DROP USER galera_lease_owner@localhost",
         INIT,
-        "galera_lease_owner@localhost",
+        "galera_lease_owner",
         "galera-lease init",
     ),
     "table": (

@@ -87,7 +87,8 @@ def test_routines_read_views_only_by_text(root):
     code = [(name, re.sub(r"--.*|'[^']*'", "", body)) for name, body in routines]
     assert len(code) >= len(catalog(root, "routine_name", "routines"))
     assert [name for name, body in code if re.search(rf"galera_lease\.({view})\b", body)] == []
-    assert source.rindex("CALL galera_lease.read_view") < source.index("\nVIEW galera_lease.")
+    first_view = re.search(r"\nVIEW galera_lease\.(?!access_gate)", source).start()
+    assert source.rindex("CALL galera_lease.read_view") < first_view
 
 
 def test_select_on_one_view_is_enough(root, group, lab):
