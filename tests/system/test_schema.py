@@ -52,7 +52,8 @@ def test_init_repairs_damaged_objects(initialized_member, group, lab):
     for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
-        assert repair in repairs and len(repairs) <= 7, (damage, repairs)  # the owner and its grants
+        # Also the owner's grants, or on MySQL the views of a table.
+        assert repair in repairs and len(repairs) <= 9, (damage, repairs)
         before = execute(root, DDL_COUNT)
         assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
