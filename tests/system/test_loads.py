@@ -190,8 +190,6 @@ def test_load_is_reported_and_one_init_reopens_all_leases(group, node):
         assert done.returncode != 0 or verb == "status", done
         output = done.stdout + done.stderr
         assert output.count(text) == 1 and "galera-lease init" in output
-    code, output = own_etc.enable(first, "--dry-run")
-    assert code == 1 and text in output
     assert Session(node)(f"CALL galera_lease.stop('{group.lease}', 'x')") == SIGNAL
     time.sleep(TTL_S)
     assert not group.observer.watched
@@ -376,6 +374,14 @@ def test_retired_lease_keeps_its_epoch(group, node):
     assert marked_leases(node) == [retired.group.lease]
     run_init(retired)
     assert marked_leases(node) == []
+
+
+def test_enable_names_the_step(group, node):
+    member = group.add(1)
+    group.init()
+    load(node, dump(node))
+    code, output = own_etc.enable(member, "--dry-run")
+    assert code == 1 and "a dump has set the lease back" in output and "galera-lease init" in output, output
 
 
 @pytest.mark.bookworm
