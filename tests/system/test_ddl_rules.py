@@ -47,6 +47,10 @@ NOT_COMMITTED = (
     "database/schema/previous.c: INSERT IGNORE INTO galera_lease.lease_access",
     # Only with a quick ttl. It is the other renewal, with one more column.
     "renew_lease: UPDATE galera_lease.lease",
+    # Only after a failed load, or a restore without the mark. CALLS has the same UPDATE.
+    "database/sql/restore_sql.h: UPDATE galera_lease.lease SET dump_mark = 1",
+    # No write, but a pattern for the process list.
+    "database/sql/restore_sql.h: INSERT INTO `",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.
