@@ -84,6 +84,7 @@ def use_release(member):
 def install_release(member):
     """Replaces the schema by the release's. Its sidecars work only on that one, also after our init."""
     drop_schema(member.node)
+    member.node.query_retry("DROP USER IF EXISTS sidecar@localhost")  # of an earlier test; it may get no role
     member.write_config()
     config = member.dir / "released.conf"
     config.write_text(re.sub(r"(?m)^quick_ttl .*\n", "", member.config.read_text()))
