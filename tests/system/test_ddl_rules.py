@@ -47,8 +47,8 @@ NOT_COMMITTED = (
     "database/schema/previous.c: INSERT IGNORE INTO galera_lease.lease_access",
     # Only with a quick ttl. It is the other renewal, with one more column.
     "renew_lease: UPDATE galera_lease.lease",
-    # Only after a failed load, or a restore without the mark. CALLS has the same UPDATE.
-    "database/sql/restore_sql.h: UPDATE galera_lease.lease SET dump_mark = 1",
+    # Only for a hold in a backup without the mark. CALLS has the same UPDATE, without the counter.
+    "database/sql/restore_sql.h: UPDATE galera_lease.lease SET dump_mark = 1 WHERE",
     # No write, but a pattern for the process list.
     "database/sql/restore_sql.h: INSERT INTO `",
     # Only for MySQL.

@@ -67,7 +67,7 @@ CALLS = (
     "CALL touch_guard('a', 4)",
     "COMMIT",
     "CALL raise_epoch('a', 5)",  # it only deletes that row
-    "UPDATE lease SET dump_mark = 1 WHERE name = 'a'",
+    "UPDATE galera_lease.lease SET dump_mark = 1 WHERE name = 'a'",
     "DELETE FROM sidecar_account",
     "UPDATE request SET outcome = '' WHERE origin = 'drill'",
     "INSERT INTO timer SET lease = 'a', name = 't', job = '', outcome = 'none', covered_until = NOW(), "
