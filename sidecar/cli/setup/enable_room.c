@@ -5,12 +5,8 @@
 
 #include "cli/setup/node_visit.h"
 #include "database/blocking/connections.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
-
-/* A DBA's script or an interrupted enable leaves a row that no sidecar has used. */
-#define IS_USED_SQL                                                                                          \
-    "SELECT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s' AND epoch > 0) OR "                   \
-    "EXISTS (SELECT 1 FROM galera_lease.member WHERE lease = '%s')"
 
 struct fullest_node {
     const char *user;
@@ -31,7 +27,8 @@ static void read_node(struct blocking *db, void *context)
 
 int enable_room_verify(const struct cli_options *o, const struct config *c, struct blocking *admin)
 {
-    _cleanup_(table_freep) struct table *used = blocking_query_or_null(admin, IS_USED_SQL, c->name, c->name);
+    _cleanup_(table_freep) struct table *used =
+        blocking_query_or_null(admin, LEASE_IS_USED_SQL, c->name, c->name);
     struct fullest_node fullest = {.user = c->user};
     char remedy[128];
 

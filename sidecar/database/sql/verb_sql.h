@@ -86,3 +86,8 @@
 
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
+
+/* A DBA's script or an interrupted enable leaves a row that no sidecar has used. */
+#define LEASE_IS_USED_SQL                                                                                    \
+    "SELECT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s' AND epoch > 0) OR "                   \
+    "EXISTS (SELECT 1 FROM galera_lease.member WHERE lease = '%s')"

@@ -218,8 +218,7 @@ static void resolve_held_lease(struct lease *l, struct lease_commands *out, cons
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, reason);
     if (reason == LEASE_REASON_REGRESSION || reason == LEASE_REASON_CLONE)
         l->abandoned.nonce = NO_NONCE;
-    /* R8.8: init has reopened a restored lease. Only we relied on our hold, so we need not wait for its end.
-     */
+    /* R8.8: init has reopened a restored lease. Only we relied on our hold, so we need not wait for it. */
     if (row && row->state == LEASE_ROW_FREE && row->epoch_table > max_u64(row->version.epoch, l->own.epoch))
         watch_set_held_ttl(l, 0);
     lease_clear_holding(l);
