@@ -2,6 +2,8 @@
 
 DELIMITER $$
 
+-- The limit for idle transactions stays for the session. The server reads it when it waits for the next
+-- statement, and has no such setting for one transaction. Keep the text of this procedure: see guard_row.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.prepare_guard(
         IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
@@ -30,8 +32,7 @@ BEGIN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
 -- only: mariadb
-    -- An idle guarded transaction must not block a takeover forever. The limit stays for the session: the
-    -- server reads it when it waits for the next statement, and has no such setting for one transaction.
+    -- An idle guarded transaction must not block a takeover forever.
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;

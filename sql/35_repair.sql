@@ -153,10 +153,12 @@ BEGIN
         CALL galera_lease.choose_epoch(lease_key, new_epoch);
     END IF;
     IF is_marked THEN
-        -- R39: a sidecars' account that the dump lacks must not become an operator.
+        -- R39: a sidecars' account that the dump lacks must not become an operator, or get all leases back.
         INSERT IGNORE INTO galera_lease.sidecar_account (name) SELECT User FROM mysql.db
             WHERE Db = 'galera_lease' AND References_priv = 'Y'
             AND 'Y' NOT IN (Insert_priv, Update_priv, Create_priv);
+        DELETE FROM galera_lease.lease_access
+            WHERE lease = '*' AND account IN (SELECT name FROM galera_lease.sidecar_account);
         CALL galera_lease.forget_dumped_work(lease_key);
     END IF;
     -- R10.5: the restored rows may be of sidecars that have ended since. A new one need not watch its row.

@@ -17,7 +17,7 @@ REPLACE = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost"
     [
         (f"{REPLACE} SQL SECURITY DEFINER VIEW galera_lease.leader AS\nSELECT 1", "VIEW leader"),
         (f"{REPLACE}\nPROCEDURE galera_lease.hold(IN a TEXT)\n", "PROCEDURE hold"),
-        ("GRANT UPDATE (a, b)\n    ON galera_lease.lease TO x", "UPDATE ON galera_lease.lease TO x"),
+        ("GRANT SELECT, UPDATE\n    ON galera_lease.* TO x", "SELECT, UPDATE ON galera_lease.* TO x"),
         (
             "CREATE USER IF NOT EXISTS galera_lease_owner@localhost\n    IDENTIFIED",
             "USER galera_lease_owner@localhost",

@@ -344,7 +344,7 @@ def test_init_sees_a_load_on_another_node(group, node):
 @pytest.mark.parametrize("by_sql", [False, True], ids=["init", "sql"])
 def test_lease_and_account_that_the_dump_lacks(group, node, by_sql):
     older = add_lease(group, "older", user="older")
-    sql = dump(node)
+    sql = dump(node) + "INSERT INTO galera_lease.lease_access VALUES ('sidecar', '*');"  # not yet confined
     first, new = (group.add(index, **TIMES) for index in (1, 2))
     group.init()
     start_leader(first)
@@ -361,6 +361,16 @@ def test_lease_and_account_that_the_dump_lacks(group, node, by_sql):
     assert first.terminate() == 0
     assert "lacks the lease" in reopen_and_wait(group, lambda: (run_init(first), new.start()))[0]
     node.query("DROP USER IF EXISTS older, older@localhost")
+
+
+def test_init_marks_a_lease_that_was_added_by_hand(group, node):
+    member = group.add(1)
+    group.init()
+    node.query("UPDATE galera_lease.lease SET dump_mark = NULL")
+    run_init(member)
+    load(node, dump(node))
+    assert group.lease in marked_leases(node)
+    run_init(member)
 
 
 def test_retired_lease_keeps_its_epoch(group, node):

@@ -91,10 +91,8 @@ static bool run_proof(struct link *link, struct worker_result *result)
     for (unsigned tries = 0; tries < REPLICATION_PROOF_TRIES; tries++) {
         _cleanup_(table_freep) struct table *t = NULL;
 
-        /* The signal comes during the load of a dump. The test is repeated after it. */
         if (!send_statement(link, ANSWER_STAGE_CONNECT, link->config->tag, sql, result, &t))
-            return answer_permanent(result->error) && result->error != ER_SIGNAL_EXCEPTION &&
-                   skip_proof(link, result);
+            return answer_permanent(result->error) && skip_proof(link, result);
         if (replication_proof_passed(t)) {
             store_gtid(link, t, 1);
             link->replication_proven = true;

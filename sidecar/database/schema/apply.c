@@ -74,6 +74,12 @@ static bool lease_row_exists(const struct sink *sink, const struct schema_plan *
             found && (row.epoch_table != 0 || row.version.epoch == 0));
 }
 
+/* R8.7: without its mark, a lease would not notice the load of a dump. add_lease sets it. */
+static bool lacks_dump_mark(const struct sink *sink)
+{
+    return sink_finds(sink, "SELECT 1 FROM galera_lease.lease WHERE dump_mark IS NULL");
+}
+
 /*
  * Creates the pulse table: a leader raises its AUTO_INCREMENT to keep the lease while writes hang (R15). This
  * comes before the lease row, so that the first leader can use the table.
@@ -168,7 +174,8 @@ static bool is_up_to_date(const struct schema_work *w)
                             schema_previous_lease_is_granted(w->sink, w->plan)));
 
     return schema_ok && !w->plan->confine && !needs_log_less(w) && cluster_is_accepted(w->sink->db) &&
-           lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
+           lease_row_exists(w->sink, w->plan) && !lacks_dump_mark(w->sink) &&
+           schema_accounts_ready(w->sink, w->plan);
 }
 
 /* Tries once to get the lock. The first init on a cluster creates the lock table. */

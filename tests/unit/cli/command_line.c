@@ -152,7 +152,7 @@ static void test_missing_schema_suggests_init(void **state)
         static const char expected[] =
             "galera-lease: cannot read the lease: h:1: there is no schema galera_lease here "
             "(galera-lease init creates it), one of its tables is missing, or this account may not "
-            "see it (check its default role): no such thing\n      do: galera-lease init";
+            "see it (it needs SELECT on galera_lease.*): no such thing\n      do: galera-lease init";
         assert_memory_equal(err, expected, strlen(expected));
     }
 }
