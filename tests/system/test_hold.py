@@ -184,6 +184,7 @@ def test_unconfirmed_hold_is_refused(two_member_group):
     assert_steps_down(two_member_group, leader)
 
 
+@pytest.mark.mariadb_only("a call that commits after its client has gone")
 @expect_events(LEADS)
 def test_request_gets_outcome_after_claim_timeout(two_member_group):
     """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an

@@ -344,7 +344,7 @@ def test_init_sees_a_load_on_another_node(group, node):
 @pytest.mark.parametrize("by_sql", [False, True], ids=["init", "sql"])
 def test_lease_and_account_that_the_dump_lacks(group, node, by_sql):
     older = add_lease(group, "older", user="older")
-    sql = dump(node) + "INSERT INTO galera_lease.lease_access VALUES ('sidecar', '*');"  # not yet confined
+    sql = dump(node) + b"INSERT INTO galera_lease.lease_access VALUES ('sidecar', '*');"  # not yet confined
     first, new = (group.add(index, **TIMES) for index in (1, 2))
     group.init()
     start_leader(first)
