@@ -121,20 +121,26 @@ class Testbed:
         else:
             self._wait_primary(running_nodes)
             for node in nodes:
-                if node not in running_nodes:
+                if not _alive(node):
                     node.start()
                     self._wait_synced(node)
         self._wait_complete()
 
     def _wait_primary(self, running_nodes):
-        """After a loss of quorum, the surviving nodes have all acknowledged commits. Bootstraps them, as an
-        operator would."""
+        """After a loss of quorum, bootstraps the most advanced node, as an operator would. That can be a dead
+        one: the survivors drop a write set that reaches them only as they lose the quorum."""
         waited = 0
         while not any(n.synced() for n in running_nodes):
             time.sleep(0.5)
             waited += 0.5
             if waited >= (10 if len(running_nodes) < len(self.lab.nodes) else 40):
                 best = max(running_nodes, key=_last_committed)
+                dead = [node.position()[0] for node in self.lab.nodes if node not in running_nodes]
+                if max(dead, default=-1) > _last_committed(best) and not best.synced():
+                    for node in running_nodes:
+                        node.stop()
+                    self.lab.start_cluster()
+                    return
                 wait_for("a Primary component", lambda: best.synced() or _bootstrap(best), 60)
 
     def _wait_complete(self):
