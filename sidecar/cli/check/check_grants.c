@@ -136,7 +136,7 @@ static size_t check_confinement(const struct check_facts *facts, const struct ca
     return acts_on_others || c->access == LEASE_ACCESS_UNKNOWN;
 }
 
-/* Reports limits such as MAX_UPDATES_PER_HOUR. A sidecar writes several times a second, and uses them up. */
+/* Reports limits such as MAX_QUERIES_PER_HOUR. A sidecar sends several statements a second. */
 static void check_hourly_limits(const struct catalog_facts *c, struct findings *f)
 {
     static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
