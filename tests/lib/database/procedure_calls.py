@@ -69,6 +69,8 @@ CALLS = (
     "CALL raise_epoch('a', 5)",  # it only deletes that row
     "UPDATE galera_lease.lease SET dump_mark = 1 WHERE name = 'a'",
     "DELETE FROM sidecar_account",
+    "INSERT INTO sidecar_account VALUES ('confined')",
+    "INSERT INTO lease_access VALUES ('confined', '*')",
     "UPDATE request SET outcome = '' WHERE origin = 'drill'",
     "INSERT INTO timer SET lease = 'a', name = 't', job = '', outcome = 'none', covered_until = NOW(), "
     "epoch = 1",
