@@ -40,8 +40,8 @@ static const char *where(const char *table)
 
 static void record_table(struct run *run, const char *table)
 {
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(run->db, "SELECT * FROM galera_lease.%s WHERE %s", table, where(table));
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
+        run->db, "SELECT * FROM galera_lease.%s WHERE %s ORDER BY 1, 2", table, where(table));
     size_t skipped = strcmp(table, "event") == 0; /* its id */
 
     assert_non_null(t);
@@ -197,7 +197,8 @@ static void test_old_texts_leave_the_same_rows(void **state)
         strbuf_init(&run.record, records[i], sizeof records[i]);
         run_all(&run);
     }
-    assert_string_equal(records[0], records[1]);
+    for (char *ours = records[0], *old = records[1]; ours || old;) /* cmocka cuts a long text */
+        assert_string_equal(strsep(&ours, "\n") ?: "", strsep(&old, "\n") ?: "");
 }
 
 int db_live_previous(void)
