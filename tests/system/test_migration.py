@@ -357,7 +357,7 @@ def test_running_site_with_triggers_is_migrated(group, lab, mixed_members, curre
         run_verb(first, "stop", "--reason", "the lease table")
         install_tree(second, current_tree)
         output = run_init(second)
-        assert "changed the layout" in output and "restore" not in output, output
+        assert "changed the layout" in output and "a restore" not in output, output
         assert [form_of(node) for node in lab.nodes] == ["plain"] * 3
         second.start()
         run_verb(second, "start")

@@ -19,10 +19,10 @@
 #define UNKNOWN_TEXT "cannot tell whether the database was restored"
 
 /* @ret stays NULL if the schema lacks what @sql names, or hides it from this account. */
-static int query_if_present(struct blocking *db, const char *sql, struct table **ret)
+static int query_if_present(struct blocking *db, bool causal, const char *sql, struct table **ret)
 {
     struct blocking_error error = {0};
-    int r = blocking_query(db, true, sql, ret, &error);
+    int r = blocking_query(db, causal, sql, ret, &error);
 
     if (r == BLOCKING_OK || (r == BLOCKING_FAILED && answer_absent(error.error)))
         return CLI_OK;
@@ -56,7 +56,7 @@ static int write_if_present(struct blocking *db, const char *sql)
 static int read_gate(struct blocking *db, bool *ret_closed)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = query_if_present(db, RESTORE_GATE_OPEN_SQL, &t);
+    int r = query_if_present(db, false, RESTORE_GATE_OPEN_SQL, &t);
 
     *ret_closed = t && t->rows == 0;
     return r;
@@ -113,12 +113,12 @@ int raise_epoch_require_ended_load(struct blocking *db, bool told)
 static int prepare_missing_lease(struct blocking *db, const char *lease, bool told)
 {
     _cleanup_(table_freep) struct table *own = NULL, *dropped = NULL;
-    int r = query_if_present(db, FORMAT(sizeof RESTORE_LEASE_SQL + LEASE_NAME_MAX, RESTORE_LEASE_SQL, lease),
-                             &own);
+    int r = query_if_present(
+        db, false, FORMAT(sizeof RESTORE_LEASE_SQL + LEASE_NAME_MAX, RESTORE_LEASE_SQL, lease), &own);
 
     if (r != CLI_OK || !own || own->rows > 0)
         return r;
-    r = query_if_present(db, FORMAT(1024, RESTORE_HAS_DROPPED_SQL, lease), &dropped);
+    r = query_if_present(db, false, FORMAT(1024, RESTORE_HAS_DROPPED_SQL, lease), &dropped);
     if (r != CLI_OK || !dropped || !(told || table_equals(dropped, 0, 0, "1")))
         return r;
     output_error("the restored database lacks the lease %s. It is added, with an epoch above all that it can "
@@ -168,7 +168,7 @@ static int raise_each(struct blocking *db, const char *sql, const char *own, boo
 {
     enum { NAME, RETIRED, STOPPED };
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = query_if_present(db, sql, &t);
+    int r = query_if_present(db, true, sql, &t);
 
     for (size_t i = 0; r == CLI_OK && t && i < t->rows; i++) {
         const char *lease = table_text(t, i, NAME);
