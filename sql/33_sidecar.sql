@@ -152,7 +152,8 @@ BEGIN
     SELECT ROW_COUNT() > 0 AS `changed`;
 END$$
 
--- IGNORE: the event may already be stored, if the answer to an earlier try was lost.
+-- IGNORE: the event may already be stored, if the answer to an earlier try was lost. The key event_once spans
+-- all leases, so origin is a digest with the lease: another lease's account cannot occupy that key (R39).
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.add_event(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED,
@@ -169,8 +170,9 @@ BEGIN
     START TRANSACTION;
     INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, number,
             clock_offset_ms, files_age_ms, request_origin, last_push)
-        VALUES (lease_key, new_epoch, member_key, new_what, new_reason, new_at, is_alarm, own_run, new_number,
-            offset_ms, age_ms, new_request_origin, new_last_push);
+        VALUES (lease_key, new_epoch, member_key, new_what, new_reason, new_at, is_alarm,
+            UNHEX(MD5(CONCAT(HEX(own_run), lease_key))), new_number, offset_ms, age_ms, new_request_origin,
+            new_last_push);
     SELECT ROW_COUNT() > 0 AS `changed`;
 END$$
 

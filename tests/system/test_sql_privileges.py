@@ -208,6 +208,13 @@ def test_own_lease_opens_no_row_of_another(schema):
     assert execute(schema.sessions["stranger"], rehearsal_sql(LEASE)) == PROCEDURE_DENIED
 
 
+def test_event_of_another_lease_suppresses_none(schema):
+    """Both calls have the same incarnation and number, which each account can read or foresee."""
+    assert schema.call("stranger", "add_event", repr(OTHER_LEASE))[1]
+    call = f"CALL galera_lease.add_event({ROUTINES['add_event'].arguments.format(lease=repr(LEASE))})"
+    assert [execute(schema.sessions["sidecar"], call) for _ in range(2)] == [((1,),), ((0,),)]
+
+
 def test_session_variables_open_no_lease(schema):
     names = set(re.findall(r"@galera_lease_\w+", str(schema.routines("routine_definition"))))
     assert len(names) > 3

@@ -66,7 +66,8 @@ static const struct replacement {
      OF_START(start_log) OF_START(start_repeated)},
     {"add_event(",
      "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, number, "
-     "clock_offset_ms, files_age_ms, request_origin, last_push) VALUES ($*)"},
+     "clock_offset_ms, files_age_ms, request_origin, last_push) "
+     "VALUES ($1, $2, $3, $4, $5, $6, $7, UNHEX(MD5(CONCAT(HEX($8), $1))), $9, $10, $11, $12, $13)"},
     {"claim_request(",
      "UPDATE galera_lease.request SET claimed_by = $3, claimed_at = UTC_TIMESTAMP(3) "
      "WHERE id = $2 AND lease = $1 AND claimed_by = ''"},
