@@ -187,7 +187,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
 CREATE TABLE IF NOT EXISTS galera_lease.timer (
     lease         VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     name          VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    job           VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'the unit that it starts',
+    job           VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
+                  COMMENT 'the unit that it starts',
     outcome       ENUM('none', 'running', 'ended', 'killed', 'unknown') CHARACTER SET ascii NOT NULL,
     started_at    DATETIME(3) NULL,
     ended_at      DATETIME(3) NULL,
@@ -282,8 +283,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_chunk (
     PRIMARY KEY (lease, id)
 ) ENGINE = InnoDB;
 
--- A member has a row only while it has files that are not stored, or a problem with them. An owner's number is
--- the snapshot that lacks its changes.
+-- A member has a row only while it has files that are not stored, or a problem with them. An owner's number
+-- is the snapshot that lacks its changes.
 CREATE TABLE IF NOT EXISTS galera_lease.file_member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     member      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,

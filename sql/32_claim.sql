@@ -18,7 +18,8 @@ BEGIN
     DECLARE ignored INT;
     DECLARE CONTINUE HANDLER FOR 1146, 1305, 1318 BEGIN END;
 
-    SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard WHERE FALSE;
+    SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard
+        WHERE FALSE;
     CALL galera_lease.obey_bars();
     CALL galera_lease.move_epoch();
     CALL galera_lease.touch_guard();

@@ -92,8 +92,8 @@ BEGIN
 END$$
 
 -- R8.5: an epoch above all that can have begun since a backup, at 10 starts a second. Mostly that depends
--- only on the age of the installation, so a second restore ends above the first one, whichever backup it uses.
--- The 1000 covers the starts in a short time, and clocks that differ.
+-- only on the age of the installation, so a second restore ends above the first one, whichever backup it
+-- uses. The 1000 covers the starts in a short time, and clocks that differ.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.choose_epoch(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, OUT new_epoch BIGINT UNSIGNED)

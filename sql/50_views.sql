@@ -18,7 +18,8 @@
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.access_order AS
 SELECT 1 AS unused
-FROM galera_lease.selftest_row, galera_lease.request, galera_lease.lease, galera_lease.epoch, galera_lease.guard
+FROM galera_lease.selftest_row, galera_lease.request, galera_lease.lease, galera_lease.epoch,
+     galera_lease.guard
 WHERE FALSE;
 -- end only
 

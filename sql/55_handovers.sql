@@ -154,7 +154,8 @@ LEFT JOIN galera_lease.event kept ON kept.alarm AND kept.id = (
 
 -- The downtime is an estimate unless the old leader stopped a healthy controller in time, and the new one was
 -- healthy at once. Recent files were stored at most 3 s before the old controller ended (R18.26).
-CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
+CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost
+SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.handovers AS
 SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_member, h.to_member AS to_member,
        CASE WHEN r.origin IN ('stop', 'failback', 'drill') THEN CONVERT(r.origin USING utf8mb4)

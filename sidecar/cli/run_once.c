@@ -51,7 +51,8 @@ static int verify_lease(const struct front *f)
     const struct config *c = &f->config;
     struct membership lease = {0};
     struct lease_row row;
-    int r = session_open_and_read_lease(&f->options, c, false, false, &db, &row) ?: membership_read(db, c, &lease)
+    int r = session_open_and_read_lease(&f->options, c, false, false, &db, &row)
+        ?: membership_read(db, c, &lease)
         ?: session_read_members(db, false, c->name, &members.list, &members.count);
     const struct rows_member *other = once_find_other_kind(members.list, members.count);
 
