@@ -5,7 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from database.sql_session import execute
+from database.claims import rehearsal_sql
+from database.sql_session import execute, login
+from members.member_steps import run_init
 from members.sidecars import wait_for
 
 pytestmark = [pytest.mark.any_server, pytest.mark.ci]
@@ -194,3 +196,17 @@ def test_init_reports_anonymous_account(group, lab, remedy):
         pymysql.connect(unix_socket=str(node.socket), user="hidden", password="secret").close()
     finally:
         node.query("DROP USER IF EXISTS ''@localhost, hidden, hidden@localhost")
+
+
+def test_init_grants_to_the_account_that_a_socket_uses(group, lab):
+    """There the server prefers an account @localhost, such as one that a removal has left."""
+    member, node = group.add(1, user="shadow"), lab.nodes[0]
+    member.endpoints = [f"unix:{node.socket}", f"{node.address}:3306"]
+    member.write_config()
+    node.query("CREATE USER shadow@localhost IDENTIFIED BY 'secret'")
+    try:
+        assert "shadow@% and the same @localhost" in run_init(member)
+        with login(node, "shadow") as session:
+            assert execute(session, rehearsal_sql(group.lease)) == ((1,),)
+    finally:
+        node.query("DROP USER IF EXISTS shadow, shadow@localhost")

@@ -14,6 +14,7 @@
 #include "database/link/remedy.h"
 #include "database/schema/login.h"
 #include "database/schema/schema.h"
+#include "database/sql/rows.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -52,18 +53,28 @@ static bool find_tcp_host_by_login(const struct config *c, const char *password,
     return false;
 }
 
-/* Finds the host pattern that the account has now, so that a later init keeps an earlier --account-host. */
-static int find_tcp_host(const struct cli_options *o, const struct config *c, struct blocking *db,
-                         const char *password, bool warn, char ret[LOGIN_HOST_SIZE])
+/* The accounts that the sidecars' user name has now. */
+struct account_hosts {
+    char tcp[LOGIN_HOST_SIZE]; /* so that a later init keeps an earlier --account-host */
+    bool has_local;            /* @localhost, with our password: on a socket the server prefers it to @% */
+};
+
+static const struct account_hosts no_accounts = {.tcp = "%"};
+
+static int find_account_hosts(const struct cli_options *o, const struct config *c, struct blocking *db,
+                              const char *password, bool warn, struct account_hosts *ret)
 {
-    bool known = login_read_tcp_host(db, c->user, ret);
+    bool known = login_read_tcp_host(db, c->user, ret->tcp);
     bool first_init = blocking_facts(db)->schema == WORKER_SCHEMA_NONE;
+
+    ret->has_local = known && password && rows_name_ok(c->user) &&
+                     login_compare_account(db, c->user, "localhost", password) == LOGIN_SAME;
     int r = session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
 
     if (r != CLI_OK || known)
         return r;
     if (!first_init && !o->account_host && password && count_sockets(c) < c->endpoint_count &&
-        !find_tcp_host_by_login(c, password, ret))
+        !find_tcp_host_by_login(c, password, ret->tcp))
         return output_fail(
             CLI_FAILED,
             "it is unknown from which hosts %s may log in: this administrator may not read the database "
@@ -93,14 +104,15 @@ static int verify_socket_login(const struct config *c, struct blocking *db)
                        c->user);
 }
 
-/* Picks the narrowest account host. Sockets need only localhost, and TCP gets @tcp_host. */
-static void set_account_hosts(const struct cli_options *o, const struct config *c, const char *tcp_host,
-                              struct schema_plan *plan)
+/* Picks the narrowest account host. Sockets need only localhost, and TCP keeps its pattern. */
+static void set_account_hosts(const struct cli_options *o, const struct config *c,
+                              const struct account_hosts *found, struct schema_plan *plan)
 {
     size_t sockets = count_sockets(c);
 
-    plan->sidecar.host = o->account_host ?: sockets == c->endpoint_count ? "localhost" : tcp_host;
-    if (sockets > 0 && strcmp(plan->sidecar.host, "%") != 0 && strcmp(plan->sidecar.host, "localhost") != 0) {
+    plan->sidecar.host = o->account_host ?: sockets == c->endpoint_count ? "localhost" : found->tcp;
+    if (sockets > 0 && strcmp(plan->sidecar.host, "localhost") != 0 &&
+        (found->has_local || strcmp(plan->sidecar.host, "%") != 0)) {
         plan->sidecar_local = plan->sidecar;
         plan->sidecar_local.host = "localhost";
     }
@@ -424,7 +436,7 @@ static int print_sql_for_new_lease(const struct cli_options *o, const char *name
 
     plan.sidecar.password = UNKNOWN_PASSWORD;
     plan.proof = SCHEMA_PROOF_IF_OWN_CERTIFICATE;
-    set_account_hosts(o, &config, "%", &plan);
+    set_account_hosts(o, &config, &no_accounts, &plan);
     int r = print_sql(o, &config, &plan);
 
     fflush(stdout);
@@ -471,7 +483,7 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
     static char password[ENDPOINT_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *own_db = NULL;
     struct schema_plan plan = make_plan(o, c);
-    char host[LOGIN_HOST_SIZE];
+    struct account_hosts hosts;
     int r = db ? CLI_OK : admin_open(o, c, &own_db);
 
     if (r != CLI_OK)
@@ -485,10 +497,10 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
         plan.sidecar.password = known ? password : UNKNOWN_PASSWORD;
         plan.change_logins |= !known;
     }
-    r = find_tcp_host(o, c, db, known ? password : NULL, false, host);
+    r = find_account_hosts(o, c, db, known ? password : NULL, false, &hosts);
     if (r != CLI_OK)
         return r;
-    set_account_hosts(o, c, host, &plan);
+    set_account_hosts(o, c, &hosts, &plan);
     return preview(o, c, &plan, db);
 }
 
@@ -514,7 +526,7 @@ static int run(const struct cli_options *o, bool previewed)
                                 "--account-host: there is no password_file: the account belongs to an OS "
                                 "user and works on unix sockets only");
     if (o->print_sql) {
-        set_account_hosts(o, &config, "%", &plan);
+        set_account_hosts(o, &config, &no_accounts, &plan);
         return print_sql(o, &config, &plan);
     }
     r = admin_open(o, &config, &db);
@@ -522,12 +534,12 @@ static int run(const struct cli_options *o, bool previewed)
         r = verify_server(&config, db);
     if (r != CLI_OK)
         return r;
-    char host[LOGIN_HOST_SIZE];
+    struct account_hosts hosts;
 
-    r = find_tcp_host(o, &config, db, plan.sidecar.password, true, host);
+    r = find_account_hosts(o, &config, db, plan.sidecar.password, true, &hosts);
     if (r != CLI_OK)
         return r;
-    set_account_hosts(o, &config, host, &plan);
+    set_account_hosts(o, &config, &hosts, &plan);
     r = previewed ? CLI_OK : preview(o, &config, &plan, db);
     if (r == CLI_OK)
         r = raise_epoch_prepare(db, &config, o->restored);
