@@ -524,12 +524,17 @@ def test_login_reads_no_ca_of_the_system(group, member, proof_for):
 
 @pytest.fixture
 def first_host(group, lab):
+    """Other tests of enable leave its account."""
+
+    def remove_us():
+        node.query("DROP USER IF EXISTS galera_lease, galera_lease@localhost, admin")
+        drop_proof_accounts(node)
+        drop_schema(node)
+
     node = lab.nodes[0]
-    drop_schema(node)
+    remove_us()
     yield group.add(1)
-    node.query("DROP USER IF EXISTS galera_lease, galera_lease@localhost, admin")
-    drop_proof_accounts(node)
-    drop_schema(node)
+    remove_us()
 
 
 def enable_first(member, *flags):
@@ -551,6 +556,15 @@ def test_enable_lists_all_nodes(lab, first_host):
     assert "\ntls_by_password = true;" in config and "tls_ca" not in config
     assert '\ntls_proof_for = "galera_lease";' in config
     assert len((first_host.dir / "etc/password").read_text().strip()) >= 32
+
+
+def test_enable_names_an_account_that_has_no_schema(lab, first_host):
+    lab.nodes[0].query(f"CREATE USER galera_lease IDENTIFIED BY '{LONG}'")
+    flags = "--command", UNUSED_PROGRAM, "--no-selftest", "--socket", first_host.node.socket
+    code, output = enable(first_host, *flags)
+    assert code == 1 and output.count("galera-lease: ") == 1, output
+    assert "the account galera_lease exists" in output and "another host of this cluster" not in output
+    enable_first(first_host, *flags[-2:], "--change-password")
 
 
 def test_enable_works_on_a_host_without_a_node(group, lab, first_host):

@@ -223,7 +223,15 @@ static int verify_is_first_host(const struct cli_options *o, struct blocking *db
         fsio_exists(SETUP_PASSWORD_FILE) && (logins.same_password > 0 || logins.other_password == 0);
 
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
-    return r != CLI_OK || has_password ? r : setup_refuse_second_host(o, db);
+    if (r != CLI_OK || has_password)
+        return r;
+    if (blocking_facts(db)->schema != WORKER_SCHEMA_NONE)
+        return setup_refuse_second_host(o, db);
+    return output_fail(CLI_FAILED,
+                       "the account " SETUP_USER " exists with a password that this host lacks, but no "
+                       "database galera_lease was seen. Nothing was changed\n"
+                       "      do: if another host has " SETUP_PASSWORD_FILE ", copy it here. Else add "
+                       "--change-password");
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
