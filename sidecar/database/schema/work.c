@@ -147,8 +147,9 @@ int schema_work_check_privileges(struct schema_work *w)
     return 0;
 }
 
-/* A grant on that table alone counts, too. */
-static bool may_insert(const struct table *grants, const char *table)
+/* A grant on that table or column alone counts, too. */
+static bool may_write(const struct table *grants, const char *privilege, const char *table,
+                      const char *column)
 {
     char object[GRANT_OBJECT_SIZE];
 
@@ -157,7 +158,7 @@ static bool may_insert(const struct table *grants, const char *table)
         enum grant_scope scope = schema_grant_scope(line, object);
 
         if ((scope >= GRANT_ON_SCHEMA || strcmp(object, table) == 0) &&
-            schema_grant_includes(line, "INSERT", "name"))
+            schema_grant_includes(line, privilege, column))
             return true;
     }
     return false;
@@ -180,9 +181,11 @@ int schema_work_check_lease_privileges(struct schema_work *w, bool lease_exists)
     if (!grants)
         return sink_require_reads(w->sink);
     missing[0] = '\0';
-    if ((w->plan->lease && !may_insert(grants, "lease")) ||
-        (!has_rows && !may_insert(grants, "lease_access")))
+    if ((w->plan->lease && !may_write(grants, "INSERT", "lease", "name")) ||
+        (!has_rows && !may_write(grants, "INSERT", "lease_access", "account")))
         strbuf_append_item(missing, SCHEMA_STEP_SIZE, "INSERT");
+    if (!lease_exists && !may_write(grants, "UPDATE", "lease", "dump_mark"))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "UPDATE");
     if (!has_logins && !schema_grants_have_privilege("CREATE USER", NULL, grants) &&
         !schema_grants_have_privilege("INSERT", "mysql", grants))
         strbuf_append_item(missing, SCHEMA_STEP_SIZE, "CREATE USER");
