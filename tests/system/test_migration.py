@@ -265,6 +265,7 @@ def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
         site.root("ROLLBACK")
 
     code, sent = run_init_on_stored()
+    site.let_root_serve()  # as site.init() does
     expected, turns = state_of(site), collections.Counter()
     steps = [s for s in sent if WRITES.match(s.text) and "schema_lock (id)" not in s.text]
     assert code == 0 and len(steps) > 40
@@ -284,7 +285,8 @@ def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
 def load_and_claim(site, dump):
     """Tries a claim after each statement that changes the schema. Returns how many were refused."""
     loader, refused = Session(site.node), 0
-    for sql in statements_of(dump):
+    # A claim of this test adds a row there.
+    for sql in statements_of(dump.replace("INSERT INTO `lease_access`", "REPLACE INTO `lease_access`")):
         assert not isinstance(loader(sql), int), sql
         if re.match(r"(/\*!\d+ )?(DROP|CREATE|UNLOCK)", sql):
             loader("COMMIT")
