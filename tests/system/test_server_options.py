@@ -265,7 +265,7 @@ def test_init_lists_missing_privileges(start_cluster, group):
         f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'",
         "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION",
         "CREATE ROLE dbas",
-        "GRANT CREATE USER, SET USER ON *.* TO dbas",
+        "GRANT SET USER ON *.* TO dbas",
         "GRANT dbas TO dba@localhost",
         "SET DEFAULT ROLE dbas FOR dba@localhost",
     ):
@@ -286,11 +286,11 @@ def test_init_lists_missing_privileges(start_cluster, group):
             output.stderr
         )
 
-    assert_refused("UPDATE ON mysql.*")
+    assert_refused("CREATE USER")
     assert server.query(
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'"
     ) == ((0,),)
-    server.query("GRANT UPDATE ON mysql.* TO dbas")
+    server.query("GRANT CREATE USER ON *.* TO dbas")
     run_ok(member, *as_dba)
     member.start()
     group.wait_leader(10)
