@@ -198,6 +198,7 @@ def test_init_reports_anonymous_account(group, lab, remedy):
         node.query("DROP USER IF EXISTS ''@localhost, hidden, hidden@localhost")
 
 
+@pytest.mark.mariadb_only("several endpoints")
 def test_init_grants_to_the_account_that_a_socket_uses(group, lab):
     """There the server prefers an account @localhost, such as one that a removal has left."""
     member, node = group.add(1, user="shadow"), lab.nodes[0]
