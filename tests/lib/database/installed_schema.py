@@ -31,7 +31,9 @@ def revision_of(node):
 
 def drop_unless_current(node):
     """Tests share the cluster. None may meet the schema of a release that an earlier test has left, or its
-    roles. These stay in a migration."""
+    roles. These stay in a migration. Nor its account for sockets: the init of 0.7.0 gives that no rights."""
+    if node.causal("SELECT 1 FROM mysql.user WHERE user = 'sidecar' AND host = 'localhost'"):
+        node.query_retry("DROP USER IF EXISTS sidecar@localhost")
     if node.causal(f"SELECT 1 FROM mysql.user WHERE user IN {OLD_ROLES}"):
         drop_schema(node)
     form = form_of(node)
