@@ -40,7 +40,7 @@ from cluster.lab import Lab
 from cluster.mysql_lab import MySQLLab
 from cluster.service_network import ServiceNetwork
 from database import stored
-from database.installed_schema import drop_unless_current
+from database.installed_schema import drop_accounts_of_tests, drop_unless_current
 from members.sidecars import Group, closest_wait, open_to_all_users, wait_for
 from observers import role_coverage
 from observers.canary import Canary
@@ -170,14 +170,26 @@ def replace_hung_cluster(lab, node):
 
 
 @pytest.fixture
-def group(lab, tmp_path, request):
-    """An empty group; the test adds members. Afterwards the observer checks the run, and the traces are
-    replayed."""
+def clean_lab(lab, request):
+    """Tests share the cluster, in any order. This removes the faults and accounts of the earlier ones."""
     request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
     stored.unload_all(lab.nodes)
     drop_unless_current(lab.nodes[0])
+    drop_accounts_of_tests(lab.nodes[0])
     lab.flush_grant_tables()
+
+
+@pytest.fixture(autouse=True)
+def clean_lab_if_used(cpu_lock, request):
+    if "lab" in request.fixturenames:
+        request.getfixturevalue("clean_lab")
+
+
+@pytest.fixture
+def group(lab, clean_lab, tmp_path, request):
+    """An empty group; the test adds members. Afterwards the observer checks the run, and the traces are
+    replayed."""
     open_to_all_users(tmp_path)
     # The lease name must be unique on this machine, or the hooks of another run would take our processes for
     # theirs. The checksum distinguishes test cases whose truncated names are equal.

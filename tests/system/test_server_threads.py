@@ -16,13 +16,6 @@ from observers.thread_sampler import ThreadSampler
 pytestmark = pytest.mark.ci
 
 
-@pytest.fixture(autouse=True)
-def drop_socket_account(lab):
-    """Drops the account that init_with_socket_account() adds."""
-    yield
-    lab.nodes[0].query_retry("DROP USER IF EXISTS sidecar@localhost")
-
-
 def init_with_socket_account(group):
     """Socket and TCP then log in to different accounts."""
     member = group.members[0]

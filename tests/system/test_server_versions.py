@@ -48,7 +48,6 @@ def test_init_reports_broken_guard(group, body, message):
 
 
 def test_enable_refuses_no_tls_with_old_connector(lab):
-    lab.repair()
     done = subprocess.run(
         [
             BINARY,

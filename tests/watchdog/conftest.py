@@ -10,8 +10,8 @@ _spec = importlib.util.spec_from_file_location(
 )
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
-lab, group, pytest_runtest_makereport = _module.lab, _module.group, _module.pytest_runtest_makereport
-pytest_configure = _module.pytest_configure
+lab, clean_lab, group = _module.lab, _module.clean_lab, _module.group
+pytest_configure, pytest_runtest_makereport = _module.pytest_configure, _module.pytest_runtest_makereport
 _module.STALL_MAX = _module.BUSY_STALL_MAX = float("inf")  # a guest under emulation keeps a whole CPU busy
 
 from guest import Guest, fetch_kernel

@@ -4,6 +4,7 @@ from members.sidecars import ROOT
 
 REVISION = int((ROOT / "sql/revisions").read_text().split()[-2])
 OLD_ROLES = tuple(f"galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller"))
+SHARED_ACCOUNTS = "root@localhost", "mysql@localhost", "PUBLIC@", "sidecar@%", "galera_lease_owner@localhost"
 LAYOUT_FACTS = """SELECT
     (SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'galera_lease'
      AND table_name = 'lease' AND column_name IN ('nonce', 'claimed_nonce')),
@@ -31,14 +32,23 @@ def revision_of(node):
 
 def drop_unless_current(node):
     """Tests share the cluster. None may meet the schema of a release that an earlier test has left, or its
-    roles. These stay in a migration. Nor its account for sockets: the init of 0.7.0 gives that no rights."""
-    if node.causal("SELECT 1 FROM mysql.user WHERE user = 'sidecar' AND host = 'localhost'"):
-        node.query_retry("DROP USER IF EXISTS sidecar@localhost")
+    roles. These stay in a migration."""
     if node.causal(f"SELECT 1 FROM mysql.user WHERE user IN {OLD_ROLES}"):
         drop_schema(node)
     form = form_of(node)
     if form and (form, revision_of(node)) != ("plain", REVISION):
         node.query_retry("DROP DATABASE IF EXISTS galera_lease")
+
+
+def drop_accounts_of_tests(node):
+    """Keeps only the server's own accounts, and the two that belong to the shared schema."""
+    for user, host in node.causal("SELECT user, host FROM mysql.user"):
+        if f"{user}@{host}" in SHARED_ACCOUNTS or user.startswith(("mariadb.", "mysql.")):
+            continue
+        if host:
+            node.query_retry("DROP USER IF EXISTS %s@%s", (user, host))
+        else:
+            node.query_retry("DROP ROLE IF EXISTS %s", (user,))
 
 
 def drop_schema(node):
