@@ -77,6 +77,7 @@ unit_tests = {
     'sources': ['state/main.c', 'state/fixture.c', 'state/text.c', 'state/disk.c', 'state/saver.c',
       'state/machine.c'],
     'link_args': ['-Wl,--wrap=fsync,--wrap=rename']},
+  'shared_time': {'deps': [report_dep]},
   'sightings': {'deps': [report_dep]},
   'strbuf': {'deps': [util_dep]},
   'subprocess': {'deps': [util_dep]},

@@ -139,6 +139,7 @@ void background_queue_send(struct background_queue *queue)
     int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
                          is_read(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
     queue->first_sent = r == 0;
+    queue->sent_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
     if (r < 0 && r != -EBUSY)
         queue->paused = true; /* no thread or descriptor left: retry later */
 }
@@ -165,7 +166,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
         queue->can_read_pulse = row->can_read_pulse;
         queue->members[i] = row->member;
     }
-    shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
+    shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, queue->sent_ms, now_ms);
     sightings_record_members(&queue->sightings, queue->member_rows, count, now_ms);
     for (size_t i = 0; i < count; i++)
         sightings_correct_member(&queue->sightings, &queue->member_rows[i]);

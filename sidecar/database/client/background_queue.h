@@ -35,6 +35,7 @@ struct background_queue {
     struct background_queue_entry entries[CLIENT_QUEUE_MAX];
     size_t count;
     bool first_sent;                                /* the first entry is running */
+    uint64_t sent_ms;                               /* ... since then, on CLOCK_BOOTTIME */
     bool deferred;                                  /* new entries wait (client_defer_background()) */
     bool paused;                                    /* send nothing until background_queue_tick() */
     bool low_priority_paused;                       /* the same, for low-priority entries only */

@@ -37,13 +37,16 @@
 struct shared_time {
     uint64_t shared_ms; /* since 1970; 0: not known yet */
     uint64_t boot_ms;   /* when shared_ms was taken, on CLOCK_BOOTTIME */
+    uint64_t lag_ms;    /* it may be this far behind, because the first read took time */
 };
 
 /* 0: not known yet. */
 uint64_t shared_time_now_ms(const struct shared_time *time, uint64_t boot_ms);
 
 /*
- * Updates @time from a read of the members. @column has the node's wall time, which only the first update
- * uses. The next column has the time of the newest heartbeat.
+ * Updates @time from a read of the members, which took from @sent_ms until @boot_ms. @column has the node's
+ * wall time: the first update begins with it, and later ones use it only to make up lag_ms. The next column
+ * has the time of the newest heartbeat.
  */
-void shared_time_update(struct shared_time *time, const struct table *table, size_t column, uint64_t boot_ms);
+void shared_time_update(struct shared_time *time, const struct table *table, size_t column, uint64_t sent_ms,
+                        uint64_t boot_ms);
