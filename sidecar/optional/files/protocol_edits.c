@@ -89,10 +89,15 @@ struct sync_step protocol_find_edits(const struct sync_protocol *p)
         .suspects_since = starts_fail(p) && p->stored.starts.by_all ? p->stored.starts.last.number : 0};
 }
 
-/* Must a start search for edits first? An edit may be newer than the last search. */
+/*
+ * Must a start search for edits first? An edit may be newer than the last search. Not once it has tried its
+ * commit: the new epoch's baseline would come too early, and turn the controller's writes into edits (R24.4).
+ */
 bool protocol_start_needs_search(const struct sync_protocol *p)
 {
-    return !p->start.searched && head_position(p).epoch != p->order.epoch && searches(p, current_plan(p)) &&
+    bool has_tried = head_position(p).epoch == p->order.epoch || p->record.sent.epoch == p->order.epoch;
+
+    return !p->start.searched && !has_tried && searches(p, current_plan(p)) &&
            (p->edits.changed || (may_correct(p) && !p->record.keeps) ||
             (keeps_if_unedited(p) && protocol_keeps_own(p)));
 }

@@ -140,6 +140,27 @@ static void test_extra_tries_are_limited(void **state)
     assert_int_equal(count_extra_tries(false), 3);
 }
 
+/* A search for epoch 7 takes its baseline. Before the start, that would make each later write an edit. */
+static void test_repeated_commit_of_a_start_takes_no_baseline(void **state)
+{
+    (void)state;
+    other_leads(6);
+    end_controller(false);
+    t.db.epoch = 7;
+    t.db.other_holder = false;
+    t.commits_fail = true;
+    protocol_set_order(&t.p, &(struct lease_sync_order){LEASE_SYNC_PREPARE, 1000, 7, .stopped = true},
+                       t.now_ns);
+    run(S);
+    assert_int_equal(t.p.record.sent.epoch, 7);
+    change(); /* inotify reports the apply */
+    run(2 * S);
+    t.commits_fail = false;
+    run(5 * S);
+    assert_true(t.p.answered_ok);
+    assert_int_not_equal(t.searched_epoch, 7);
+}
+
 int corrections_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +171,7 @@ int corrections_tests(void)
         cmocka_unit_test_setup(test_seed_of_a_new_path_stands_in_for_the_start, lead),
         cmocka_unit_test_setup(test_only_a_host_that_failed_has_corrections, lead),
         cmocka_unit_test_setup(test_extra_tries_are_limited, lead),
+        cmocka_unit_test_setup(test_repeated_commit_of_a_start_takes_no_baseline, lead),
     };
 
     return cmocka_run_group_tests_name("corrections", tests, NULL, NULL);

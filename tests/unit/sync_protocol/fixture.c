@@ -28,6 +28,8 @@ void perform(const struct sync_step *step)
         t.torn_commits += step->snapshot && step->head.torn;
     } else if (step->kind == SYNC_SAVE) {
         t.saved_size = sync_record_encode(&t.p.record, t.saved);
+    } else if (step->kind == SYNC_FIND_EDITS) {
+        t.searched_epoch = step->epoch;
     } else if (step->kind == SYNC_RECORD_START) {
         t.db.starts = step->starts;
     } else if (t.head_damaged && step->kind == SYNC_STAGE && sync_id_equal(&step->root, &t.db.head.root)) {

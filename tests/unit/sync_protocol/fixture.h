@@ -27,6 +27,7 @@ struct host {
     bool outside_writer, restores_torn, head_damaged;
     enum sync_package package;
     struct sync_found_edits edits;
+    uint64_t searched_epoch; /* of the last search for edits */
     uint8_t saved[SYNC_HEAD_MAX];
     size_t saved_size;
 };
