@@ -136,14 +136,18 @@ static size_t check_confinement(const struct check_facts *facts, const struct ca
     return acts_on_others || c->access == LEASE_ACCESS_UNKNOWN;
 }
 
-/* Reports limits such as MAX_QUERIES_PER_HOUR. A sidecar sends several statements a second. */
-static void check_hourly_limits(const struct catalog_facts *c, struct findings *f)
+/*
+ * Reports limits such as MAX_QUERIES_PER_HOUR. A sidecar sends several statements a second. A CALL does not
+ * count as an update, so that limit matters only where a sidecar can write without procedures.
+ */
+static void check_hourly_limits(const struct catalog_facts *c, bool writes_directly, struct findings *f)
 {
-    static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
-                                         "MAX_CONNECTIONS_PER_HOUR "};
+    static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_CONNECTIONS_PER_HOUR ",
+                                         "MAX_UPDATES_PER_HOUR "};
+    size_t limit_count = ARRAY_SIZE(limits) - (writes_directly ? 0 : 1);
 
     for (size_t i = 0; i < c->grant_count; i++)
-        for (size_t l = 0; l < ARRAY_SIZE(limits); l++) {
+        for (size_t l = 0; l < limit_count; l++) {
             const char *at = strstr(c->grants[i], " ON *.* TO ") ? strstr(c->grants[i], limits[l]) : NULL;
 
             if (at)
@@ -163,9 +167,10 @@ void check_grants(const struct check_facts *facts, const struct node_facts *n, s
                      "SHOW GRANTS answered nothing: the rights are not looked at");
         return;
     }
-    check_hourly_limits(c, f);
     bool is_previous = n->server.schema_age == SCHEMA_AGE_PREVIOUS ||
                        (n->server.schema_age == SCHEMA_AGE_UNKNOWN && c->role[0]);
+
+    check_hourly_limits(c, is_previous || c->role[0], f);
     size_t faults = is_previous ? check_previous_grants(facts, n, f) : check_missing_rights(facts, c, f);
 
     faults += check_excess_grants(c, is_previous, f);

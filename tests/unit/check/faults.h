@@ -253,7 +253,7 @@ static void make_node_refuse(size_t i, unsigned error)
 FAULT(limit_used_up, for (size_t i = 0; i < facts.node_count; i++) make_node_refuse(i, 1226))
 FAULT(limit_used_up_on_one, make_node_refuse(1, 1226))
 FAULT(writes_hang, for (size_t i = 0; i < facts.node_count; i++) make_node_refuse(i, 2013))
-FAULT(account_limit,
+FAULT(account_limit, use_previous_schema();
       add_grant("GRANT USAGE ON *.* TO `x`@`%` IDENTIFIED BY PASSWORD '*1' WITH MAX_UPDATES_PER_HOUR 100 "
                 "MAX_USER_CONNECTIONS 50"))
 FAULT(no_eligible_member, no_leader(); members[1].member.priority = 0;
