@@ -6,8 +6,10 @@ import pymysql
 import pytest
 
 from database.claims import rehearsal_sql
+from database.lease_row import wait_renewals
 from database.sql_session import execute, login
-from members.member_steps import run_init
+from members.check_report import CheckReport
+from members.member_steps import run_init, start_leader
 from members.sidecars import wait_for
 
 pytestmark = [pytest.mark.any_server, pytest.mark.ci]
@@ -199,15 +201,29 @@ def test_init_reports_anonymous_account(group, lab, remedy):
 
 
 @pytest.mark.mariadb_only("several endpoints")
-def test_init_grants_to_the_account_that_a_socket_uses(group, lab):
+@pytest.mark.parametrize("password", ["secret", "another"])
+def test_init_grants_to_the_account_that_a_socket_uses(group, lab, password):
     """There the server prefers an account @localhost, such as one that a removal has left."""
     member, node = group.add(1, user="shadow"), lab.nodes[0]
     member.endpoints = [f"unix:{node.socket}", f"{node.address}:3306"]
     member.write_config()
-    node.query("CREATE USER shadow@localhost IDENTIFIED BY 'secret'")
-    try:
-        assert "shadow@% and the same @localhost" in run_init(member)
-        with login(node, "shadow") as session:
-            assert execute(session, rehearsal_sql(group.lease)) == ((1,),)
-    finally:
-        node.query("DROP USER IF EXISTS shadow, shadow@localhost")
+    node.query("CREATE USER shadow@localhost IDENTIFIED BY %s", (password,))
+    flags = ()
+    if password != "secret":
+        refused = member.cli("init", "--socket", str(node.socket))
+        assert refused.returncode == 1 and "'shadow'@'localhost' already exists" in refused.stderr
+        flags = ("--change-password",)
+    assert "shadow@% and the same @localhost" in run_init(member, *flags)
+    with login(node, "shadow") as session:
+        assert execute(session, rehearsal_sql(group.lease)) == ((1,),)
+
+
+def test_limit_of_updates_does_not_count_our_calls(group, lab):
+    member = group.add(1, user="limited")
+    group.init()
+    for (host,) in member.node.query("SELECT host FROM mysql.user WHERE user = 'limited'"):
+        member.node.query("ALTER USER limited@%s WITH MAX_UPDATES_PER_HOUR 1", (host,))
+    start_leader(member)
+    wait_renewals(group)
+    assert CheckReport(member).has_finding("OK", "rights", "has the rights that a sidecar needs")
+    assert "has a limit" not in CheckReport(member).text and len(member.starts()) == 1

@@ -56,7 +56,7 @@ static bool find_tcp_host_by_login(const struct config *c, const char *password,
 /* The accounts that the sidecars' user name has now. */
 struct account_hosts {
     char tcp[LOGIN_HOST_SIZE]; /* so that a later init keeps an earlier --account-host */
-    bool has_local;            /* @localhost, with our password: on a socket the server prefers it to @% */
+    bool has_local;            /* @localhost: on a socket the server prefers it to @% */
 };
 
 static const struct account_hosts no_accounts = {.tcp = "%"};
@@ -68,7 +68,7 @@ static int find_account_hosts(const struct cli_options *o, const struct config *
     bool first_init = blocking_facts(db)->schema == WORKER_SCHEMA_NONE;
 
     ret->has_local = known && password && rows_name_ok(c->user) &&
-                     login_compare_account(db, c->user, "localhost", password) == LOGIN_SAME;
+                     login_compare_account(db, c->user, "localhost", password) != LOGIN_NONE;
     int r = session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
 
     if (r != CLI_OK || known)
