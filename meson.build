@@ -4,7 +4,6 @@ project('galera-lease', 'c',
   license: 'Apache-2.0',
   meson_version: '>= 0.56',
   default_options: [
-    'c_std=gnu17',
     'warning_level=3',
     'werror=true',
     'buildtype=debugoptimized',
@@ -13,8 +12,13 @@ project('galera-lease', 'c',
   ])
 
 cc = meson.get_compiler('c')
+if not cc.version().version_compare(cc.get_id() == 'clang' ? '>= 22' : '>= 16')
+  error('galera-lease needs GCC 16 or clang 22, and found', cc.get_id(), cc.version() + '.',
+    'Name another compiler in CC, such as CC=gcc-16, and use a new build directory.')
+endif
 
 add_project_arguments(
+  '-std=gnu23', # c_std has this value only from meson 1.4 on
   '-D_GNU_SOURCE',
   '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', # some distributions define it, too
   '-fstack-protector-strong',
@@ -22,12 +26,15 @@ add_project_arguments(
   '-ffunction-sections', '-fdata-sections', # tests/lint/check-loop-calls follows calls between sections
   '-Wno-pedantic', # GNU C on purpose: cleanup attributes, statement expressions
   '-Wno-missing-field-initializers', # {} and partial designated initialisers are the house style
-  cc.get_supported_arguments(
-    '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wundef', '-Wvla',
-    '-Wwrite-strings', '-Wpointer-arith', '-Wimplicit-fallthrough', '-Wformat=2',
-    '-Wno-format-truncation', # we use snprintf to truncate strings
-    '-Wswitch-enum', '-Wno-format-nonliteral'),
+  '-Wshadow', '-Wmissing-prototypes', '-Wundef', '-Wvla', '-Wwrite-strings', '-Wpointer-arith',
+  '-Wimplicit-fallthrough', '-Wswitch-enum', '-Wformat=2', '-Wno-format-nonliteral',
+  '-Wno-format-truncation', # we use snprintf to truncate strings
   language: 'c')
+# What an initializer leaves out of a union, and padding, must be zero: the core's events are unions, and we
+# compare and send whole structs. clang does that by itself.
+if cc.get_id() == 'gcc'
+  add_project_arguments('-fzero-init-padding-bits=all', language: 'c')
+endif
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 
 inc_sidecar = include_directories('sidecar')

@@ -7,6 +7,7 @@ Summary:        Leader election for the copies of a controller, by a Galera clus
 License:        Apache-2.0
 Source0:        %{name}-%{version}.tar.gz
 
+# The gcc of RHEL 9 only brings the linker and the headers. meson demands GCC 16, as cc or in CC.
 BuildRequires:  gcc
 BuildRequires:  meson >= 0.56
 BuildRequires:  pkgconfig(jansson)

@@ -27,7 +27,7 @@ struct config_text {
         const char *file;
         int line;
         const char *text; /* where it begins in its file */
-    } * lines;
+    } *lines;
     size_t line_count;
     struct config_file *files;
 };

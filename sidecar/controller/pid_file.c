@@ -23,7 +23,7 @@
 /* Names are similar if this many first characters match: an upgrade may change a version at the end. */
 #define STEM_LENGTH 3
 #define LINKS_MAX   32
-#define ANY_USER    ((uid_t)-1)
+#define ANY_USER    ((uid_t) - 1)
 
 /* ---------------------------------------------------------------- the file */
 

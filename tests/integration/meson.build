@@ -39,8 +39,8 @@ foreach name : ['config', 'guardian', 'hook', 'log', 'sync_disk']
     env: unit_tests[name].get('env', {}), depends: unit_tests[name].get('depends', []))
 endforeach
 
-# The Python and Node.js of Debian 11 are too old for these.
-need_new_tools = ['dashboard_texts', 'mutant_rows', 'slices']
+# The Python of Debian 11 is too old for these.
+need_new_tools = ['mutant_rows', 'slices']
 slowest = ['command_line', 'config_files', 'hook_conf', 'runner', 'start']
 
 foreach name : need_new_tools + slowest + [
@@ -54,6 +54,7 @@ foreach name : need_new_tools + slowest + [
   'config_formats',
   'config_limits',
   'config_text',
+  'dashboard_texts',
   'embed',
   'fake_server',
   'galera_package',

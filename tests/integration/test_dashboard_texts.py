@@ -19,6 +19,12 @@ LEADER_STATUS = {
 }
 
 
+@pytest.fixture(scope="module", autouse=True)
+def node_is_current():
+    version = subprocess.check_output(["node", "-p", "process.versions.node"], text=True)
+    assert int(version.split(".")[0]) >= 26, f"these tests need Node.js 26, and found {version}"
+
+
 def call(function, argument):
     definitions = SCRIPT.rsplit("refresh();", 1)[0]
     program = f"{definitions}console.log(JSON.stringify({function}({json.dumps(argument)})));"

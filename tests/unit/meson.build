@@ -41,6 +41,7 @@ unit_tests = {
     'depends': [exe_launch, exe_guardian], 'timeout': 120},
   'config_edit': {'deps': [cli_dep]},
   'histogram': {'deps': [util_dep]},
+  'initializers': {'deps': []},
   'hook': {'deps': [hook_dep],
     'sources': ['hook/main.c', 'hook/fixture.c', 'hook/contract.c', 'hook/directory.c', 'hook/backup.c',
       'hook/termination.c', 'hook/tree.c'],

@@ -12,18 +12,11 @@
 
 /* A result of up to four columns, with the cells in order. */
 #define TABLE(columns_, ...)                                                                                 \
-    &(struct table)                                                                                          \
-    {                                                                                                        \
-        .rows = sizeof((struct table_cell[]){__VA_ARGS__}) / sizeof(struct table_cell) / (columns_),         \
-        .columns = (columns_), .cells = (struct table_cell[])                                                \
-        {                                                                                                    \
-            __VA_ARGS__                                                                                      \
-        }                                                                                                    \
-    }
-#define CELL(text)                                                                                           \
-    {                                                                                                        \
-        (text), sizeof(text) - 1                                                                             \
-    }
+    &(struct table){.rows =                                                                                  \
+                        sizeof((struct table_cell[]){__VA_ARGS__}) / sizeof(struct table_cell) / (columns_), \
+                    .columns = (columns_),                                                                   \
+                    .cells = (struct table_cell[]){__VA_ARGS__}}
+#define CELL(text) {(text), sizeof(text) - 1}
 
 static void assert_parts_fit(enum server server, enum schema_file last)
 {

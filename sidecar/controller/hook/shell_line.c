@@ -16,9 +16,9 @@
     "chpst chrt daemon daemonize doas env flock gosu ionice nice nohup numactl prlimit runuser "             \
     "setpriv setsid setuidgid start-stop-daemon stdbuf su sudo taskset timeout unshare"
 #define INTERPRETERS "ash bash dash java ksh lua node nodejs perl php python ruby sh zsh"
-#define TOOLS        "awk cat curl find grep logger mariadb mysql rsync sed sleep ssh systemctl tail tee xargs"
-#define USER_FLAGS   "-u -g --user --group --reuid --regid --chuid --name"
-#define DEPTH_MAX    3 /* of sh -c within sh -c */
+#define TOOLS      "awk cat curl find grep logger mariadb mysql rsync sed sleep ssh systemctl tail tee xargs"
+#define USER_FLAGS "-u -g --user --group --reuid --regid --chuid --name"
+#define DEPTH_MAX  3 /* of sh -c within sh -c */
 
 enum expected { EXPECT_COMMAND, EXPECT_DIRECTORY, EXPECT_WRAPPED, EXPECT_SCRIPT, EXPECT_ARGUMENT };
 

@@ -26,14 +26,10 @@ struct timer_run *timer_runs_find(struct timer_runs *runs, const char *name)
 /* A file has "BOOT EPOCH", and then a line for each timer: its name, its job, its times, and its flags. */
 
 #define TIMES_OF(r)                                                                                          \
-    {                                                                                                        \
-        &(r)->covered_ms, &(r)->quiet_ms, &(r)->unknown.first_ms, &(r)->unknown.last_ms,                     \
-            &(r)->missed.first_ms, &(r)->missed.last_ms, &(r)->started_ms, &(r)->ended_ms                    \
-    }
+    {&(r)->covered_ms,      &(r)->quiet_ms,       &(r)->unknown.first_ms, &(r)->unknown.last_ms,             \
+     &(r)->missed.first_ms, &(r)->missed.last_ms, &(r)->started_ms,       &(r)->ended_ms}
 #define FLAGS_OF(r)                                                                                          \
-    {                                                                                                        \
-        &(r)->persistent, &(r)->is_estimate, &(r)->makes_up, &(r)->running, &(r)->killed, &(r)->skipped      \
-    }
+    {&(r)->persistent, &(r)->is_estimate, &(r)->makes_up, &(r)->running, &(r)->killed, &(r)->skipped}
 #define TIMES 8
 #define FLAGS 6
 

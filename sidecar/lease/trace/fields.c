@@ -68,10 +68,10 @@ static void print_enum(struct strbuf *line, const char *const *words, uint32_t v
 static bool is_omitted(const struct field *f, const void *at)
 {
     static const uint64_t zero[LEASE_ENDPOINTS_MAX];
-    static const size_t sizes[] = {
-        [FIELD_BOOL] = sizeof(bool),   [FIELD_U32] = sizeof(uint32_t),   [FIELD_U64] = sizeof(uint64_t),
-        [FIELD_NS] = sizeof(uint64_t), [FIELD_NONCE] = LEASE_NONCE_SIZE, [FIELD_NAME] = 1,
-        [FIELD_NODES] = sizeof zero};
+    static const size_t sizes[] = {[FIELD_BOOL] = sizeof(bool),      [FIELD_U32] = sizeof(uint32_t),
+                                   [FIELD_U64] = sizeof(uint64_t),   [FIELD_NS] = sizeof(uint64_t),
+                                   [FIELD_NONCE] = LEASE_NONCE_SIZE, [FIELD_NAME] = 1,
+                                   [FIELD_NODES] = sizeof zero};
 
     return f->kind == FIELD_STRUCT || (f->kind != FIELD_ENUM && memcmp(at, zero, sizes[f->kind]) == 0);
 }

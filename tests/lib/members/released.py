@@ -14,6 +14,7 @@ import sys
 import pytest
 
 COMMIT = "9e0f6b0d"  # 0.7.0
+DEBIAN_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"  # it was written for the compilers of Debian 11 to 13
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
 
@@ -45,16 +46,15 @@ def build(kind, command):
             shutil.rmtree(directory, ignore_errors=True)
             (directory / "src").mkdir(parents=True)
             subprocess.run(["tar", "-x", "-C", directory / "src"], input=git("archive", COMMIT), check=True)
-            subprocess.run(
-                ["nice", "sh", "-ec", command], cwd=directory, stdout=subprocess.DEVNULL, check=True
-            )
+            shell = ["env", f"PATH={DEBIAN_PATH}", "nice", "sh", "-ec", command]
+            subprocess.run(shell, cwd=directory, stdout=subprocess.DEVNULL, check=True)
             (directory / "done").touch()
     return directory
 
 
 def tree():
     """Its installed files: a directory that contains usr/local. It has the options and paths of our own
-    build, so the bench can compare the two, and ccache has the unchanged files."""
+    build, so the bench can compare the two."""
     command = 'meson setup -Dtests=false src/build src; DESTDIR="$PWD/root" meson install -C src/build'
     return build("tree", command) / "root"
 

@@ -168,10 +168,7 @@ static void test_free_row_has_no_leader(void **state)
 }
 
 /* Rows as the database returns them. A test copies the first alarm into the other rows. */
-#define CELL(text)                                                                                           \
-    {                                                                                                        \
-        (text), sizeof(text) - 1                                                                             \
-    }
+#define CELL(text) {(text), sizeof(text) - 1}
 static struct table_cell alarm_cells[5 * (LISTING_ALARMS_MAX + 1)] = {
     CELL("2026-01-02 03:04:05"), CELL("node2"), CELL("rogue"), CELL("rogue"), CELL("41")};
 static struct table alarms = {.columns = 5, .cells = alarm_cells};

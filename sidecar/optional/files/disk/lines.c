@@ -169,7 +169,7 @@ struct merge {
     struct own_line {
         struct text_line line;
         bool used;
-    } * own; /* the local file's lines that match a pattern */
+    } *own; /* the local file's lines that match a pattern */
     size_t own_count;
     size_t *next; /* for each pattern: the index in @own at which to look for its next line */
     FILE *out;

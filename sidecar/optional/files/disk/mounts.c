@@ -138,7 +138,7 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
     if (r != SYNC_OK || !mount.changed)
         return r;
     const char *step = !disk->settings.without_enable ? advise("run `{enable}` on that host")
-                       : own_files                    ? advise("run `{files seed}` on that host")
+                       : own_files ? advise("run `{files seed}` on that host")
                                    : FORMAT(SYNC_TEXT_SIZE, "remove known and mount-* in %s",
                                             SHORT_PATH(disk->settings.directory));
 
