@@ -213,7 +213,7 @@ def c_schema(server: str, texts: dict[str, str]) -> list[str]:
         *parts,
         "    {0},",
         "};",
-        f'_Static_assert({len(parts)} <= SCHEMA_PARTS_MAX, "raise SCHEMA_PARTS_MAX");',
+        f'static_assert({len(parts)} <= SCHEMA_PARTS_MAX, "raise SCHEMA_PARTS_MAX");',
         f"static const char *const {server}_files[] = {{",
         *files,
         "};",

@@ -281,7 +281,7 @@ static size_t drop_commands(glob_t *found)
 
 int all_leases_run(const struct cli_verb *v, struct cli_options *o)
 {
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
     int usage = is_check(v) ? CHECK_UNKNOWN : CLI_USAGE, failed = is_check(v) ? CHECK_UNKNOWN : CLI_FAILED,
         code = CLI_OK;
 

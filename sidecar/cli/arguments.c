@@ -274,7 +274,7 @@ static int store_entry(const struct cli_verb *v, const struct flag *f, const cha
 
 static int store_endpoint(const struct cli_verb *v, const struct flag *f, const char *text, struct config *c)
 {
-    if (endpoint_parse(text, &(struct endpoint){0}) != ENDPOINT_OK)
+    if (endpoint_parse(text, &(struct endpoint){}) != ENDPOINT_OK)
         return refuse_argument(v, f, text, endpoint_result_text(ENDPOINT_MALFORMED));
     if (config_has_endpoint(c, text))
         return CLI_OK;
@@ -403,7 +403,7 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
     enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
     struct flag list[VERB_FLAGS_MAX];
     struct option opts[VERB_FLAGS_MAX + 2] = {{"help", no_argument, NULL, 'h'}};
-    const char *values[VERB_FLAGS_MAX] = {0};
+    const char *values[VERB_FLAGS_MAX] = {};
     const size_t count = list_flags(v, list);
     char name[64], *verb = argv[0];
     int r = CLI_OK;

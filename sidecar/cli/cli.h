@@ -13,7 +13,6 @@
  * A function check_*() is a part of `check`, and adds findings. Other verbs refuse in verify_*(). "The
  * report" is that of the lease (report/lease_report.h). A verb waits only through util/wait.h.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cli/output.h"
@@ -183,8 +182,8 @@ int session_open_and_read_lease(const struct cli_options *options, const struct 
 /* These return CLI_OK, or an exit code after a line on stderr. @what begins that line. */
 int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
                          size_t *ret_count);
-__attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
-                                                        struct table **ret, const char *format, ...);
+[[gnu::format(printf, 4, 5)]] int session_query(struct blocking *db, const char *what, struct table **ret,
+                                                const char *format, ...);
 
 /* If an earlier read on @db has failed, prints that error after @what, and returns an exit code. */
 int session_require_reads(struct blocking *db, const char *what);

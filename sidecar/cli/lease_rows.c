@@ -27,7 +27,7 @@ static int read_members(const struct config *c, struct lease_rows *s, struct blo
 static void try_endpoint(const struct cli_options *o, const struct config *c, size_t index,
                          struct lease_rows *best)
 {
-    _cleanup_(lease_rows_deinit) struct lease_rows s = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows s = {};
     struct blocking_error error;
     bool found = false;
 
@@ -53,7 +53,7 @@ int lease_rows_read(const struct cli_options *o, const struct config *c, struct 
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options opts = *o;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = session_open_and_read_lease(o, c, false, false, &s->db, &s->row);
 
     if (r != CLI_OK)
@@ -76,7 +76,7 @@ void lease_rows_deinit(struct lease_rows *s)
 {
     blocking_close(s->db);
     free(s->members);
-    *s = (struct lease_rows){0};
+    *s = (struct lease_rows){};
 }
 
 struct listing lease_rows_listing(const struct lease_rows *s, const struct config *c)

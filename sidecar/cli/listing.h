@@ -3,7 +3,6 @@
  * The members of a lease as a table or as JSON: pure rendering of rows that were read. The rows'
  * texts were checked and sanitised when they were decoded. Borrows everything; keeps nothing.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

@@ -22,7 +22,7 @@ static bool column_is_true(const struct table *t, size_t column)
 static int read_lease(struct blocking *db, const struct config *c, struct membership *m)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     /* Only an administrator's connection gets here with such a schema. enable may add a new lease to it. */
     bool is_old = schema_age_is_unusable(blocking_facts(db)->schema_age);
     char sql[512];
@@ -71,7 +71,7 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
     _cleanup_(freep) struct rows_member *members = NULL;
     size_t count = 0;
 
-    *ret = (struct membership){0};
+    *ret = (struct membership){};
     int r = read_lease(db, c, ret);
 
     if (r == CLI_OK && ret->exists)
@@ -97,7 +97,7 @@ bool membership_retired_here(const struct membership *lease, const struct config
 void membership_rows_deinit(struct membership_rows *silent)
 {
     free(silent->list);
-    *silent = (struct membership_rows){0};
+    *silent = (struct membership_rows){};
 }
 
 typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
@@ -132,9 +132,9 @@ static size_t count_new_heartbeats(const struct config *c, member_filter filter,
 static enum liveness watch_members(struct blocking *db, const struct cli_options *o, const struct config *c,
                                    member_filter filter, struct membership_rows *silent)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows first = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows first = {};
     const struct wait wait = wait_for(lease_timing_peer_timeout_ns(&c->timing), WATCH_STEP_NS);
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     if (session_read_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
         return LIVENESS_UNKNOWN;
@@ -142,7 +142,7 @@ static enum liveness watch_members(struct blocking *db, const struct cli_options
         return LIVENESS_NONE_ALIVE;
     /* Only a read that begins after the deadline proves the silence, so wait_again() does not fit. */
     for (bool last = false; !last;) {
-        _cleanup_(membership_rows_deinit) struct membership_rows now = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows now = {};
 
         wait_pause(wait.step_ns);
         last = wait_is_over(&wait);
@@ -176,7 +176,7 @@ enum liveness membership_watch_successors(struct blocking *db, const struct cli_
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
                                         const struct config *c)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows silent = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows silent = {};
 
     return watch_members(db, o, c, has_own_name, &silent);
 }
@@ -214,7 +214,7 @@ enum liveness membership_watch_free_row(struct blocking *db, const struct cli_op
 int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char sql[256];
     uint64_t retired = 0;
     int r = session_open(o, c, true, &db);
@@ -233,7 +233,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
 int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char sql[256];
     int r = session_open(o, c, true, &db), tries = 0;
 

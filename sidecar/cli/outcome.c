@@ -176,8 +176,8 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
     uint64_t leads_since_ns = 0;
 
     for (;;) {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
-        struct blocking_error error = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
+        struct blocking_error error = {};
         int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, &error);
 
         if (r != 0 && !reconnect(w, error.endpoint))
@@ -191,7 +191,7 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
             ret->from_epoch_known ? start_find_failed(members.list, members.count, ret->from_epoch) : NULL;
 
         if (failed) {
-            *ret = (struct blocking_successor){0};
+            *ret = (struct blocking_successor){};
             start_print_failure(failed);
             return AWAITED_FAILED_START;
         }
@@ -211,7 +211,7 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
 static void read_downtime(const struct outcome_wait *w, const char *previous, struct blocking_successor *s)
 {
     const struct rows_outage outage = {previous, s->member, s->from_epoch, s->epoch};
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r =
         blocking_read_downtime(*w->db, w->config->name, &outage, query_limit_ns(w), &s->downtime_ms, &error);
 
@@ -275,7 +275,7 @@ static int restart_exit_code(const char *previous, const struct blocking_success
 static int print_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
     bool done = is_done(outcome);
-    struct blocking_successor successor = {0};
+    struct blocking_successor successor = {};
     int r = CLI_OK;
 
     if (!w->options->json) {
@@ -302,8 +302,8 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by, c
 int outcome_await(const struct outcome_wait *w)
 {
     char claimed_by[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    struct blocking_error error = {0};
-    struct progress progress = {0};
+    struct blocking_error error = {};
+    struct progress progress = {};
     const struct wait wait = wait_until(w->until_ns, POLL_NS);
 
     for (;;) {
@@ -430,7 +430,7 @@ bool successor_await_candidate(struct blocking *db, const struct config *c, cons
 
     for (;;) {
         _cleanup_(freep) struct rows_member *members = NULL;
-        struct blocking_error error = {0};
+        struct blocking_error error = {};
 
         if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return !o->all;
@@ -502,7 +502,7 @@ void successor_explain_miss(struct blocking *db, const struct config *c, const s
 
     for (bool has_time = !wait_is_over(&wait); has_time; has_time = wait_again(&wait)) {
         _cleanup_(freep) struct rows_member *members = NULL;
-        struct blocking_error error = {0};
+        struct blocking_error error = {};
         const char *cause = NULL;
         size_t count = 0;
 

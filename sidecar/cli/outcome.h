@@ -1,7 +1,6 @@
 #pragma once
 /* Waits for the outcome of a request and prints it. Moves to another endpoint if one stops answering. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cli/cli.h"

@@ -6,7 +6,7 @@
 #include "util/format.h"
 #include "util/utf8.h"
 
-static _Thread_local char last_message[1024];
+static thread_local char last_message[1024];
 static bool has_printed_json;
 
 void output_message(const char *format, ...)

@@ -1,7 +1,6 @@
 #include "cli/print_config.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

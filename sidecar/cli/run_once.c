@@ -46,10 +46,10 @@ struct front {
 
 static int verify_lease(const struct front *f)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     const struct config *c = &f->config;
-    struct membership lease = {0};
+    struct membership lease = {};
     struct lease_row row;
     int r = session_open_and_read_lease(&f->options, c, false, false, &db, &row)
         ?: membership_read(db, c, &lease)
@@ -78,11 +78,11 @@ static void forget_member(struct front *f)
     f->options.timeout_ns = FORGET_TIMEOUT_NS;
     if (freopen("/dev/null", "w", stderr) && session_open(&f->options, &f->config, true, &db) == CLI_OK)
         blocking_forget_member(db, f->config.name, f->config.member, "its command has ended",
-                               &(struct blocking_error){0});
+                               &(struct blocking_error){});
 }
 
 /* Its log goes through a pipe, because the sidecar makes stderr non-blocking, for all who share it. */
-static _Noreturn void run_sidecar(struct front *f, pid_t front, int log)
+[[noreturn]] static void run_sidecar(struct front *f, pid_t front, int log)
 {
     sigset_t none;
 

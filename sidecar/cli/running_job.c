@@ -50,7 +50,7 @@ static int await_end(struct blocking *db, const struct cli_options *o, const cha
 int running_job_respect(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct running_job job = {0};
+    struct running_job job = {};
     char began[FORMAT_TIME_SIZE];
 
     if (!config_has_timer(c))

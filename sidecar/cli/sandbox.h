@@ -1,6 +1,5 @@
 #pragma once
 /* The drop-in with which `enable` sandboxes the sidecar's unit. docs/security.md says what it leaves open. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "config/config.h"

@@ -51,8 +51,8 @@ int service_load_config(const struct cli_options *o, bool verify, struct config 
 struct service service_read(const struct config *c)
 {
     _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
-    _cleanup_(unit_info_deinit) struct unit_info unit = {0};
-    struct service s = {0};
+    _cleanup_(unit_info_deinit) struct unit_info unit = {};
+    struct service s = {};
 
     snprintf(s.name, sizeof s.name, "galera-lease@%s.service", c->name);
     int r = unit_info_read(&m, s.name, &unit);
@@ -135,7 +135,7 @@ bool service_lacks_network_rights(const struct config *c)
 {
     long long pid = c->floating_ip.count > 0 ? local_status_fresh(c).pid : 0;
     struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, (int)pid};
-    struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {0};
+    struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {};
 
     return pid != 0 && syscall(SYS_capget, &header, rights) == 0 &&
            !(rights[0].effective & CAP_TO_MASK(CAP_NET_ADMIN)) && interfaces_may_change();

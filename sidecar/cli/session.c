@@ -30,7 +30,7 @@
 const char *session_default_config(void)
 {
     static char path[CONFIG_PATH_MAX];
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     if (fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0 || found.gl_pathc != 1 ||
         strlen(found.gl_pathv[0]) >= sizeof path)
@@ -60,7 +60,7 @@ bool session_lease_is_new(const struct cli_options *o, char ret_name[CONFIG_PATH
 const char *session_explain_no_config(void)
 {
     static char text[1024];
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
     char names[768] = "", name[CONFIG_PATH_MAX];
     int r = find_configs(&found);
 
@@ -153,7 +153,7 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
 {
     static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
     struct blocking_config k;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     config_get_connection(c, only_index ? c->endpoints[*only_index] : NULL, &k);
     k.limit_ns = o->timeout_ns;
@@ -198,8 +198,8 @@ static const char *login_name(void)
 
 int session_open(const struct cli_options *o, const struct config *c, bool writes, struct blocking **ret)
 {
-    struct blocking_error error = {0};
-    struct utsname host = {0};
+    struct blocking_error error = {};
+    struct utsname host = {};
     char login[ROWS_TEXT_MAX + 1];
     int r = open_database(o, c, writes, NULL, ret);
 
@@ -253,7 +253,7 @@ int session_require_reads(struct blocking *db, const char *what)
 
 int session_require_fresh(struct blocking *db, const struct config *c, const char *consequence)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     struct lease_row row;
     char text[FRESHNESS_TEXT_SIZE];
     bool found = false;
@@ -275,7 +275,7 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
 
 int session_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     bool found = false;
     int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
@@ -301,7 +301,7 @@ int session_open_and_read_lease(const struct cli_options *o, const struct config
 int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
                          size_t *ret_count)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = blocking_read_members(db, causal, lease, ret, ret_count, &error);
 
     return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot read the members", r, &error);
@@ -309,7 +309,7 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
 
 int session_query(struct blocking *db, const char *what, struct table **ret, const char *format, ...)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char sql[1024];
     va_list arguments;
 

@@ -1,7 +1,6 @@
 #pragma once
 /* On a terminal, a filter on stdout and stderr wraps long lines, and colours their levels. No word changes.
  */
-#include <stdbool.h>
 
 void terminal_init(void);
 

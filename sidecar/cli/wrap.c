@@ -1,6 +1,5 @@
 #include "cli/wrap.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <wchar.h>
 

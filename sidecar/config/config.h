@@ -7,7 +7,6 @@
  * must be a regular file, owned by root or the running user, with no permissions for group and others. Groups
  * get no exception, because their members can change unnoticed. The same applies to a webhook's secret.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -130,8 +129,8 @@ struct config_errors {
 enum config_severity { CONFIG_ERROR, CONFIG_NONFATAL, CONFIG_WARNING };
 
 /* Adds a message to the list for @severity, unless that is full. */
-__attribute__((format(printf, 3, 4))) void
-config_errors_add(struct config_errors *errors, enum config_severity severity, const char *format, ...);
+[[gnu::format(printf, 3, 4)]] void config_errors_add(struct config_errors *errors,
+                                                     enum config_severity severity, const char *format, ...);
 
 /*
  * Checks a hook path. Returns enum hook_verdict, with a reason unless it is 0. This is a callback, so that

@@ -5,7 +5,6 @@
  *
  * A new driver begins with a name here, and a row in driver.c. CONTRIBUTING.md lists the other places.
  */
-#include <stdbool.h>
 
 /* If a configuration sets the options of several drivers, the first in this order is chosen. */
 enum driver_id {

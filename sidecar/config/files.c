@@ -4,7 +4,6 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,7 +34,7 @@ static void pem_deinit(struct pem *pem)
 static struct pem pem_read(const char *path, bool is_key)
 {
     char *text = OPENSSL_malloc(PEM_SIZE_MAX);
-    struct pem pem = {0};
+    struct pem pem = {};
     size_t length = 0;
     bool is_read = text && !fsio_lacks_writer(path) && fsio_read(path, text, PEM_SIZE_MAX, &length) == 0;
     BIO *bio = is_read ? BIO_new_mem_buf(text, (int)length) : NULL;
@@ -135,7 +134,7 @@ void config_check_option_file(struct config_reader *r, const struct option_row *
 /* A missing file is only a warning: it may be created later, or exist only on other hosts. */
 static void check_compared_file(struct config_reader *r, const config_setting_t *given, const char *path)
 {
-    glob_t found = {0};
+    glob_t found = {};
     bool exists =
         access(path, F_OK) == 0 || (drift_is_glob(path) && glob(path, GLOB_NOSORT, NULL, &found) == 0);
 

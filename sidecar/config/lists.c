@@ -117,7 +117,7 @@ static const char *sync_path_error(const struct config_list *list, const char *p
 
 struct floating_ip_list config_floating_ips(const struct config_list *texts)
 {
-    struct floating_ip_list ips = {0};
+    struct floating_ip_list ips = {};
 
     for (size_t i = 0; i < texts->count && i < FLOATING_IPS_MAX; i++)
         floating_ip_parse(texts->text[i], &ips.list[ips.count++]);
@@ -126,7 +126,7 @@ struct floating_ip_list config_floating_ips(const struct config_list *texts)
 
 struct neighbour_list config_neighbours(const struct config *c)
 {
-    struct neighbour_list all = {0};
+    struct neighbour_list all = {};
 
     for (size_t i = 0; i < c->neighbours.count && i < NEIGHBOURS_MAX; i++)
         address_parse(c->neighbours.text[i], &all.list[all.count++]);
@@ -155,8 +155,8 @@ const char *config_entry_error(const struct option_row *o, const struct config_l
     if (o->type == OPTION_MEMBERS)
         return parse_name_valid(text) ? NULL : "is not a valid name of a member";
     if (o->flags & OPTION_NEIGHBOURS)
-        return address_parse(text, &(struct address){0}) ? NULL
-                                                         : "is not a plain address, like \"10.0.0.254\"";
+        return address_parse(text, &(struct address){}) ? NULL
+                                                        : "is not a plain address, like \"10.0.0.254\"";
     if (o->type == OPTION_ADDRESSES)
         return floating_ip_error(list, text);
     if (o->type != OPTION_PATHS)

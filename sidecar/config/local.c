@@ -87,7 +87,7 @@ static void put_own_node_first(struct config *c)
 void config_find_address(const char *network, const struct floating_ip_list *floating, const char *run_dir,
                          char address[CONFIG_TEXT_MAX])
 {
-    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    _cleanup_(interfaces_deinit) struct interfaces host = {};
     char found[ADDRESS_TEXT_SIZE] = "";
     struct address prefix;
     unsigned bits;
@@ -128,7 +128,7 @@ void config_adapt_to_host(struct config *c)
 bool config_find_floating_ip_problem(const struct config *c, struct problem *ret)
 {
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
-    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    _cleanup_(interfaces_deinit) struct interfaces host = {};
 
     if (ips.count == 0 || interfaces_read(&host) < 0)
         return false;

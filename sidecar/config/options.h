@@ -3,7 +3,6 @@
  * The table of options. A row drives the parser, the option's flag of `enable`, and the file that `enable`
  * writes. `tests/lint/run --rewrite` makes the sample and the manual's headings from it.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

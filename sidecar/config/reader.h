@@ -1,7 +1,6 @@
 #pragma once
 /* Internal: the state of one config_load(), and the parts that work on it. */
 #include <libconfig.h>
-#include <stdbool.h>
 
 #include "config/config.h"
 #include "config/options.h"
@@ -37,13 +36,12 @@ const char *config_first_remote_endpoint(const struct config *config);
 
 /* @setting NULL: the file as a whole. */
 struct config_line config_location(const struct config_reader *r, const config_setting_t *setting);
-__attribute__((format(printf, 4, 5))) void config_report(struct config_reader *r,
-                                                         enum config_severity severity, struct config_line at,
-                                                         const char *format, ...);
+[[gnu::format(printf, 4, 5)]] void config_report(struct config_reader *r, enum config_severity severity,
+                                                 struct config_line at, const char *format, ...);
 
 /* These report on the option @name, at the line of the setting @where. */
 #define config_report_option(r, severity, where, name, format, ...)                                          \
-    config_report(r, severity, config_location(r, where), "%s: " format, name, ##__VA_ARGS__)
+    config_report(r, severity, config_location(r, where), "%s: " format, name __VA_OPT__(, ) __VA_ARGS__)
 #define config_error(r, ...)          config_report_option(r, CONFIG_ERROR, __VA_ARGS__)
 #define config_error_nonfatal(r, ...) config_report_option(r, CONFIG_NONFATAL, __VA_ARGS__)
 #define config_warn(r, ...)           config_report_option(r, CONFIG_WARNING, __VA_ARGS__)

@@ -35,7 +35,7 @@ void config_refusal_load(const struct config *c, struct config_refusal *ret)
     char text[RECORD_SIZE];
     int r = fsio_read(RECORD(c), text, sizeof text, NULL);
 
-    *ret = (struct config_refusal){0};
+    *ret = (struct config_refusal){};
     if (r == -ENOENT || r == -ENOTDIR)
         return;
     for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++)

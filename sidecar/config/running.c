@@ -100,7 +100,7 @@ bool config_running_compare(const struct config *c, struct config_changes *ret)
     char saved[FILE_SIZE], path[PATH_MAX];
     const char *header = FORMAT(FILE_SIZE, "%s %s\n", build_version, config_real_path(c, path));
 
-    *ret = (struct config_changes){0};
+    *ret = (struct config_changes){};
     if (fsio_read(FSIO_PATH(c->run_dir, RUN_OPTIONS), saved, sizeof saved, NULL) < 0 ||
         !starts_with(saved, header))
         return false;

@@ -4,7 +4,6 @@
  * inherits the sandbox, and we know the needs of the shipped programs only.
  */
 #include <limits.h>
-#include <stdbool.h>
 
 #include "config/config.h"
 

@@ -49,7 +49,7 @@ void config_get_sync(const struct config *c, struct config_sync *ret)
                               "/var/lib/galera-lease",
                               "/run/galera-lease"};
 
-    _Static_assert(sizeof reserved == sizeof ret->reserved, "one slot for each");
+    static_assert(sizeof reserved == sizeof ret->reserved, "one slot for each");
     snprintf(ret->directory, sizeof ret->directory, "%s/" SYNC_DIRECTORY, c->state_dir);
     ret->disk = (struct disk_settings){.paths = list_of(&c->sync, ret->paths),
                                        .excludes = list_of(&c->sync_exclude, ret->excludes),

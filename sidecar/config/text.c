@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -296,7 +295,7 @@ void config_text_deinit(struct config_text *t)
     }
     free(t->lines);
     free(t->text);
-    *t = (struct config_text){0};
+    *t = (struct config_text){};
 }
 
 struct config_line config_text_locate_line(const struct config_text *t, int line)

@@ -1,6 +1,5 @@
 #pragma once
 /* Splits a configuration into words, strings and punctuation, as libconfig does. Pure. */
-#include <stdbool.h>
 #include <stddef.h>
 
 enum token_kind {

@@ -107,7 +107,7 @@ enum device_state config_watchdog_probe(const struct config *c, struct problem *
     const struct feed_lease lease = config_watchdog_lease_times(&c->timing);
     struct device_facts facts;
 
-    *ret = (struct problem){0};
+    *ret = (struct problem){};
     if (!config_enables_watchdog(c))
         return DEVICE_UNTRIED;
     enum device_state state = device_probe(c->watchdog_device, c->run_dir, &lease, &facts);

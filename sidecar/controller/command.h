@@ -5,7 +5,6 @@
  * hook, use the same files in run_dir.
  */
 #include <limits.h>
-#include <stdbool.h>
 
 #include "controller/proc/tree.h"
 #include "controller/scan.h"

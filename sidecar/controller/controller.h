@@ -9,7 +9,6 @@
  * Any process, any thread. Only system calls are used, so a fence needs neither a disk nor a free pid. No
  * function blocks unless it says so.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/proc/tree.h"

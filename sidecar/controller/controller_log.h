@@ -6,7 +6,6 @@
  * The outer supervisor (guardian/supervise.h) writes both, so the output does not depend on a sidecar.
  * Nothing here waits for the journal, and output that cannot be written is dropped.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -34,7 +34,7 @@ static void add_descendants(struct pids *pids, uint64_t deadline_ns)
 
 void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
 
     pids_add_cgroup(&pids, unit->cgroup);
     size_t inside_count = pids.count;
@@ -96,7 +96,7 @@ static void write_link(const char *links, uint64_t number, const char *target)
 /* A scope with an older process is not the controller's: it may be an administrator's session. */
 static bool is_first_in_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
     const char *type = cgroup_of_pid(pidref_pid(process), ret_scope) == 0 ? strrchr(ret_scope, '.') : NULL;
 
     if (!type || strcmp(type, ".scope") != 0 || strstr(ret_scope, "/init.scope"))
@@ -144,7 +144,7 @@ void escaped_clear(const char *run_dir)
 
 bool escaped_any_alive(const char *run_dir)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
 
     return read_and_prune_links(run_dir, &pids);
 }

@@ -9,7 +9,6 @@
  * without a lock. The link for a process has its pidref (proc/pidref.h) as the name, and "-" as the target.
  * The link for a scope has the inode number of its cgroup as the name, and the path as the target.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/proc/pids.h"

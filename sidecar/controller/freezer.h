@@ -8,7 +8,6 @@
  *
  * No function waits for another process.
  */
-#include <stdbool.h>
 
 /*
  * Freezes the units, and the promote hook's @cgroup, which may be empty. It leaves out a cgroup that has no

@@ -151,7 +151,7 @@ int identity_read(pid_t pid, struct identity *ret)
     char status[1024] = "";
     int leader, r = fsio_read(FORMAT(64, "/proc/%d/status", (int)pid), status, sizeof status, NULL);
 
-    *ret = (struct identity){0};
+    *ret = (struct identity){};
     if (r < 0 && r != -EFBIG)
         return r;
     status[sizeof status - 1] = '\0';
@@ -184,7 +184,7 @@ bool identity_parse(const char *text, struct identity *ret)
     unsigned writer = IDENTITY_WRITER_UNKNOWN;
     char file[64] = ""; /* as long as version 0.6.0 writes it */
 
-    *ret = (struct identity){0};
+    *ret = (struct identity){};
     int words = sscanf(text, "%63s %19s %63s %8" SCNx32 " %8" SCNx32 " %1u %8" SCNx32, ret->user, ret->name,
                        file, &ret->path, &ret->arguments, &writer, &ret->directory);
 
@@ -205,7 +205,7 @@ struct identities identity_load_known(const char *run_dir, const char *holder_te
     char own[IDENTITY_TEXT_SIZE], holder[IDENTITY_TEXT_SIZE];
     const char *const texts[] = {load(run_dir, RUN_IDENTITY, own), load(run_dir, RUN_HOLDER_IDENTITY, holder),
                                  holder_text};
-    struct identities known = {0};
+    struct identities known = {};
 
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         if (identity_parse(texts[i], &known.list[known.count]))
@@ -245,7 +245,7 @@ void identity_record(const char *run_dir, uint64_t process, uint64_t age_ms, enu
 /* A lease that only chooses a host runs `sleep infinity`. Other programs run that, too, and do no harm. */
 void identity_record_command(const char *run_dir)
 {
-    _cleanup_(pids_deinit) struct pids children = {0};
+    _cleanup_(pids_deinit) struct pids children = {};
     uint64_t process = process_read_main(run_dir);
     struct identity id;
 

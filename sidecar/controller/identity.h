@@ -9,7 +9,6 @@
  *
  * Any process, any thread. The functions can block on a process that hangs in the kernel.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

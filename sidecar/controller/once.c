@@ -75,7 +75,7 @@ int once_send_order(int socket, const struct once_order *order)
 
 int once_receive_order(int socket, struct once_order *ret)
 {
-    union control control = {0};
+    union control control = {};
     struct iovec data = {ret, sizeof *ret};
     struct msghdr m = {
         .msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};

@@ -7,7 +7,6 @@
  * it gets, each as an int; a negative one is for the command's process group. The answer is a struct
  * once_result.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* The descriptors of an order, after the three standard ones. */

@@ -133,7 +133,7 @@ static pid_t read_pid(const char *path, struct stat *ret_stat, uid_t *author, bo
 
 int pid_file_remove(const char *path)
 {
-    struct stat st = {0};
+    struct stat st = {};
     uid_t author = 0;
 
     if (geteuid() != 0)
@@ -239,7 +239,7 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
 {
     struct pid_file f = {.evidence.user_fits = true};
     struct pidref_stat process;
-    struct stat st = {0};
+    struct stat st = {};
     uid_t author = 0;
     pid_t pid = path[0] ? read_pid(path, &st, &author, &f.removable) : 0;
     int r = pid > 0 ? pidref_read_stat(pid, &process) : pid;

@@ -6,7 +6,6 @@
  * Any process, any thread. The functions can block on a file system, or on a name service
  * (controller/proc/user.h).
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/identity.h"

@@ -25,7 +25,7 @@ static struct record_entry read_record(const char *run_dir)
     struct record_entry entry;
 
     if (record_open(run_dir, RUN_PROCESS_RECORD, &record) < 0 || record_next(record, &entry) <= 0)
-        return (struct record_entry){0};
+        return (struct record_entry){};
     return entry;
 }
 

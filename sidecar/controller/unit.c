@@ -35,7 +35,7 @@ static bool is_missing(int r)
 
 static struct cursor cursor_open(const char *run_dir)
 {
-    struct cursor c = {0};
+    struct cursor c = {};
 
     /*
      * Test for the record before opening it. That shows that there are no units even if descriptors have run
@@ -115,7 +115,7 @@ bool unit_known_stopped(const char *run_dir)
 
 static void signal_cgroup(const char *cgroup, int signal)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
 
     if (signal == SIGKILL) {
         cgroup_kill(cgroup);
@@ -132,7 +132,7 @@ static void signal_cgroup(const char *cgroup, int signal)
 static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
-    _cleanup_(pids_deinit) struct pids escaped = {0};
+    _cleanup_(pids_deinit) struct pids escaped = {};
     uint64_t deadline_ns = clocks_boot_ns() + TRACK_MAX_NS;
 
     while (cursor_next(&c)) {

@@ -12,7 +12,6 @@
  *
  * Any process, any thread. No function waits for another process.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/state.h"

@@ -21,7 +21,7 @@
 #define FD_END       (FIRST_FD + CHILD_PROCESS_FDS + 1)
 
 /* Runs in the child. Use only system calls: another thread may have held any lock during the fork. */
-static _Noreturn void exec_self(const char *name, const int *given, char *const envp[])
+[[noreturn]] static void exec_self(const char *name, const int *given, char *const envp[])
 {
     int fds[FD_END];
 

@@ -3,7 +3,6 @@
  * `enable` gives the sidecar's systemd unit a sandbox that fits the configuration. These functions handle a
  * configuration that was edited since, and needs another sandbox.
  */
-#include <stdbool.h>
 
 #include "config/config.h"
 

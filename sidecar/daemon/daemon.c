@@ -61,7 +61,7 @@ static struct sync_record load_sync_record(const struct config *c)
     struct problem ignored;
 
     if (c->sync.count == 0 || local_load_record(c->state_dir, &record, &ignored) != SYNC_OK)
-        return (struct sync_record){0};
+        return (struct sync_record){};
     return record;
 }
 
@@ -307,7 +307,7 @@ int daemon_run(struct config *c, const char *trace)
     static struct sidecar sidecar; /* static: its trace alone is 128 KiB */
     struct sidecar *sc = &sidecar;
     struct lease_config lease_config;
-    struct lease_saved_state saved = {0};
+    struct lease_saved_state saved = {};
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     init_log(c);

@@ -7,7 +7,6 @@
  *
  * Use it only in the event loop's thread.
  */
-#include <stdbool.h>
 
 #include "lease/core/lease.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The history in the database: adds events, and removes old ones. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "optional/web/http/dashboard.h"

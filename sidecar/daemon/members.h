@@ -1,6 +1,5 @@
 #pragma once
 /* The member table: writes this member's heartbeat, and reads those of the others. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/client/client.h"

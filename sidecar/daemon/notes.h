@@ -1,6 +1,5 @@
 #pragma once
 /* Passes the core's notes on: to the log, the history, the metrics and the notifications. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lease/core/lease.h"

@@ -97,7 +97,7 @@ static void *read_file(void *userdata)
     if (r->errors.count == 0)
         config_refusal_load(&r->loaded, &r->refusal);
     prepare_for(r, &r->loaded);
-    r->address_problem = (struct problem){0};
+    r->address_problem = (struct problem){};
     config_find_floating_ip_problem(&r->loaded, &r->address_problem);
     eventfd_write(r->fd, 1);
     return NULL;

@@ -4,7 +4,6 @@
  *
  * The leader claims a request, that is, marks its row as taken, before it executes it.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/client/client.h"

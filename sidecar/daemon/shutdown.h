@@ -1,6 +1,5 @@
 #pragma once
 /* Begins the sidecar's end: on a signal, or because systemd is found to be shutting down (R9.12). */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sidecar;

@@ -72,7 +72,7 @@ enum sidecar_timer {
     TIMER_JOBS,
     TIMER_LEFTOVERS
 };
-_Static_assert(TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
+static_assert(TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
 
 struct sidecar {
     const struct config *config;

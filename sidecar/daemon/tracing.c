@@ -122,7 +122,7 @@ void tracing_end(struct tracing *t)
  */
 static void order_fence_if_armed(struct sidecar *sc)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     if (page_read(guardian_page(&sc->guardian), &clock).state != PAGE_STATE_ARMED)
         return;
@@ -161,7 +161,7 @@ static void save_ring(const struct sidecar *sc, const char *expression, const ch
                   "lease=%s path=%s", sc->config->name, path);
 }
 
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
     struct sidecar *sc = traced_sidecar;
 

@@ -3,7 +3,6 @@
  * The counters behind the sidecar's metrics. The loop updates and copies them. Pure: the caller passes the
  * time. Thread: the loop's.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lease/core/lease.h"

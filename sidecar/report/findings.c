@@ -87,9 +87,9 @@ const char *finding_level_name(enum finding_level level)
     return names[level];
 }
 
-__attribute__((format(printf, 5, 0))) static void set_texts(struct finding *finding, const char *topic,
-                                                            const char *where, const char *remedy,
-                                                            const char *format, va_list args)
+[[gnu::format(printf, 5, 0)]] static void set_texts(struct finding *finding, const char *topic,
+                                                    const char *where, const char *remedy, const char *format,
+                                                    va_list args)
 {
     utf8_copy(finding->topic, sizeof finding->topic, topic);
     utf8_copy(finding->where, sizeof finding->where, where ? where : "");

@@ -3,7 +3,6 @@
  * A finding is a verdict with its reason and its remedy. A lease's report and `galera-lease check` are both
  * lists of findings. Those of the report have a kind; docs/findings.md explains each. Pure.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lease/core/lease.h"
@@ -130,9 +129,9 @@ struct lease_report {
          (finding)++)
 
 /* @member and @remedy may be NULL. */
-__attribute__((format(printf, 5, 6))) void report_add(struct lease_report *report, enum report_kind kind,
-                                                      const char *member, const char *remedy,
-                                                      const char *format, ...);
+[[gnu::format(printf, 5, 6)]] void report_add(struct lease_report *report, enum report_kind kind,
+                                              const char *member, const char *remedy, const char *format,
+                                              ...);
 
 /*
  * R22.7: a remedy that comes from the database, as the word of @member. Each holder of the sidecars' password
@@ -163,9 +162,9 @@ struct findings {
 };
 
 /* @where and @remedy may be NULL. Returns the finding, or NULL if the list is full. */
-__attribute__((format(printf, 6, 7))) struct finding *
-findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
-             const char *remedy, const char *format, ...);
+[[gnu::format(printf, 6, 7)]] struct finding *findings_add(struct findings *f, enum finding_level level,
+                                                           const char *topic, const char *where,
+                                                           const char *remedy, const char *format, ...);
 
 /* The worst of all levels: OK, WARN_EXIT_0, WARN or FAIL. */
 enum finding_level findings_worst_level(const struct findings *f);

@@ -124,7 +124,7 @@ struct member_context view_update_members(const struct view *v, const struct vie
     }
     if (!own) { /* the table was never read, or this member has only begun */
         own = &members[(*count)++];
-        *own = (struct rows_member){0};
+        *own = (struct rows_member){};
     }
     /* This member is alive, so a stale row of its own means that the whole table is stale. */
     if (own->pace != ROWS_PACE_UNKNOWN && !rows_member_has_role(own, "ended") &&

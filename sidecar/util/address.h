@@ -1,6 +1,5 @@
 #pragma once
 /* Numeric addresses, and which of them are this host's. Names are not resolved: that can take long. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

@@ -3,7 +3,6 @@
  * Writes the commands that our messages advise, each with the lease of this process. So they can be pasted on
  * a host with several leases, from a terminal, JSON, the log or the dashboard.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "util/problem.h"
@@ -27,7 +26,7 @@ bool advice_lease_of_config(const char *path, char *buf, size_t size);
  * As for gettext(), @text is a constant of ours, and may be a format. Fill values in afterwards, so that
  * braces in a user's text are not expanded. The result is never freed. Keeps errno. Thread: any.
  */
-__attribute__((format_arg(1), returns_nonnull)) const char *advise(const char *text);
+[[gnu::format_arg(1), gnu::returns_nonnull]] const char *advise(const char *text);
 
 /* A constant problem, with advise() applied to its remedy. The result is static. For one thread only. */
 #define ADVISED_PROBLEM(constant)                                                                            \

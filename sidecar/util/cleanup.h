@@ -43,7 +43,7 @@ static inline int steal_fd(int *fd)
 
 #define steal_ptr(p)                                                                                         \
     ({                                                                                                       \
-        __typeof__(p) taken_ = (p);                                                                          \
+        typeof(p) taken_ = (p);                                                                              \
         (p) = NULL;                                                                                          \
         taken_;                                                                                              \
     })

@@ -34,7 +34,7 @@ static bool replace_link(char path[PATH_MAX], size_t end, int link_fd)
 static const char *path_error(const char *given)
 {
     char path[PATH_MAX], prefix[PATH_MAX];
-    struct stat st = {0};
+    struct stat st = {};
     struct statfs fs;
 
     snprintf(path, sizeof path, "%s", given);

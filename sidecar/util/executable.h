@@ -1,6 +1,5 @@
 #pragma once
 /* Checks program files. It triggers no automount, because a follower must not mount the leader's storage. */
-#include <stdbool.h>
 
 /* Where hooks and systemd search for a program. */
 #define EXECUTABLE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

@@ -10,8 +10,7 @@
 const char *format_duration(uint64_t ns, char *buf, size_t size);
 
 /* Like snprintf(), but returns @buf. */
-__attribute__((format(printf, 3, 4))) const char *format_text(char *buf, size_t size, const char *format,
-                                                              ...);
+[[gnu::format(printf, 3, 4)]] const char *format_text(char *buf, size_t size, const char *format, ...);
 
 /* The same, in memory that lasts until the end of the enclosing block. */
 #define FORMAT_DURATION(ns) format_duration(ns, (char[32]){""}, 32)

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <glob.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/types.h>
@@ -48,8 +47,8 @@ ssize_t fsio_read_end(const char *path, char *ret, size_t size);
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable);
 
 /* Like fsio_replace() without a sync, for a formatted text of less than 1 KB. */
-__attribute__((format(printf, 3, 4))) int fsio_replace_printf(const char *path, unsigned mode,
-                                                              const char *format, ...);
+[[gnu::format(printf, 3, 4)]] int fsio_replace_printf(const char *path, unsigned mode, const char *format,
+                                                      ...);
 
 /*
  * Overwrites a file of exactly @length bytes; any other size gives -EFBIG. Does not sync. Use it for less

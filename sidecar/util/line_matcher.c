@@ -20,7 +20,7 @@ int line_matcher_check_pattern(const char *pattern, char *ret_reason, size_t siz
 
 int line_matcher_init(struct line_matcher *m, const char *const *patterns, size_t count)
 {
-    *m = (struct line_matcher){0};
+    *m = (struct line_matcher){};
     if (count == 0)
         return 0;
     m->patterns = calloc(count, sizeof *m->patterns);
@@ -37,7 +37,7 @@ void line_matcher_deinit(struct line_matcher *m)
     for (size_t i = 0; i < m->count; i++)
         regfree(&m->patterns[i]);
     free(m->patterns);
-    *m = (struct line_matcher){0};
+    *m = (struct line_matcher){};
 }
 
 bool line_matcher_next(const struct line_matcher *m, const void *data, size_t size, size_t *at,

@@ -5,7 +5,6 @@
  * Its results must not change between versions, because members compare digests of the other lines.
  */
 #include <regex.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

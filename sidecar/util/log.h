@@ -10,7 +10,6 @@
  * Pass values that may contain spaces through log_quote(). Only daemon, cli and the guardian log. Library
  * code returns enough for its caller to log. Any thread; one line is one write.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
@@ -33,8 +32,8 @@ void log_set_backend(log_backend_fn backend); /* NULL: stderr */
  */
 void log_set_nonblocking(void);
 
-void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
-              ...) __attribute__((format(printf, 5, 6)));
+[[gnu::format(printf, 5, 6)]] void log_emit(enum log_level level, const char *event, const char *msg,
+                                            const char *hint, const char *format, ...);
 
 /* A line that a hook has printed. The journal also gets @hook and @line in fields of their own. */
 void log_hook_output(enum log_level level, const char *lease, const char *hook, const char *step,

@@ -1,6 +1,5 @@
 #pragma once
 /* Small general helpers. The core has its own copies, because it must not depend on util. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -28,8 +29,7 @@ static int parse_digits(const char *text, size_t length, uint64_t *ret)
     for (size_t i = 0; i < length; i++) {
         if (text[i] < '0' || text[i] > '9')
             return -EINVAL;
-        if (__builtin_mul_overflow(value, (uint64_t)10, &value) ||
-            __builtin_add_overflow(value, (uint64_t)(text[i] - '0'), &value))
+        if (ckd_mul(&value, value, (uint64_t)10) || ckd_add(&value, value, (uint64_t)(text[i] - '0')))
             return -ERANGE;
     }
     *ret = value;
@@ -60,8 +60,7 @@ int parse_duration_ns(const char *text, uint64_t *ret_ns)
             next++;
         if (next == UNITS)
             return -EINVAL;
-        if (__builtin_mul_overflow(value, units[next++].ns, &value) ||
-            __builtin_add_overflow(total, value, &total))
+        if (ckd_mul(&value, value, units[next++].ns) || ckd_add(&total, total, value))
             return -ERANGE;
         text += word;
     } while (*text);

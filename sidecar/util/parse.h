@@ -1,6 +1,5 @@
 #pragma once
 /* Parses untrusted text. 0, or -EINVAL or -ERANGE; nothing is written on error. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

@@ -23,7 +23,7 @@ static void poller_thread(void *userdata)
 
     thread_lock(&p->thread);
     while (!p->thread.stopping) {
-        struct poller_result result = {0};
+        struct poller_result result = {};
 
         thread_unlock(&p->thread);
         uint64_t started_ns = clocks_boot_ns();

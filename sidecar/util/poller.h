@@ -3,7 +3,6 @@
  * A poller repeats one check in its own thread, so the check may take any time. A descriptor tells the loop
  * about new answers. Only the newest answer counts.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define POLLER_TEXT_MAX 1023

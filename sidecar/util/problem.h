@@ -1,6 +1,5 @@
 #pragma once
 /* What is wrong and what to do about it, in words for an operator. */
-#include <stdbool.h>
 
 #define PROBLEM_TEXT_SIZE 500
 
@@ -10,4 +9,4 @@ struct problem {
 };
 
 /* @format has two lines: the reason and the remedy. Returns true. */
-__attribute__((format(printf, 2, 3))) bool problem_set(struct problem *problem, const char *format, ...);
+[[gnu::format(printf, 2, 3)]] bool problem_set(struct problem *problem, const char *format, ...);

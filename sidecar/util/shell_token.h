@@ -3,7 +3,6 @@
  * Splits a shell's text into words and operators, and skips its comments. It expands nothing, so its result
  * is a guess. Callers may use it to warn or refuse, but never to allow an action (R32). Pure.
  */
-#include <stdbool.h>
 
 #define SHELL_TOKEN_SIZE 1024
 

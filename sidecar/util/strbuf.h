@@ -1,6 +1,5 @@
 #pragma once
 /* Builds a string in the caller's buffer. Never allocates. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,7 +12,7 @@ struct strbuf {
 };
 
 void strbuf_init(struct strbuf *strbuf, char *buf, size_t size);
-__attribute__((format(printf, 2, 3))) void strbuf_add(struct strbuf *strbuf, const char *format, ...);
+[[gnu::format(printf, 2, 3)]] void strbuf_add(struct strbuf *strbuf, const char *format, ...);
 void strbuf_add_hex(struct strbuf *strbuf, const uint8_t *bytes, size_t count);
 
 /* The length, or -ENOSPC after an overflow. */
@@ -22,8 +21,7 @@ int strbuf_length_or_error(const struct strbuf *strbuf);
 /*
  * For messages. Appends to the string in @buf, and truncates like snprintf().
  */
-__attribute__((format(printf, 3, 4))) void strbuf_append_or_cut(char *buf, size_t size, const char *format,
-                                                                ...);
+[[gnu::format(printf, 3, 4)]] void strbuf_append_or_cut(char *buf, size_t size, const char *format, ...);
 
 /*
  * For messages. Appends @item to the list "a, b" in @buf. If an item does not fit, the list ends with "...".

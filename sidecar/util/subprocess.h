@@ -1,6 +1,5 @@
 #pragma once
 /* Runs a tool such as systemctl, and waits for it. Hooks are started by controller/proc/child.h. */
-#include <stdbool.h>
 #include <stddef.h>
 
 /* A list of words that ends with NULL. It lasts until the end of the enclosing block. */

@@ -7,7 +7,6 @@
  * belong to the loop.
  */
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
  * unreadable file as missing, which could lead to a wrong result. So the functions of fsio.h note each such
  * file here, and the verb checks the notes before it acts or reports. The sidecar keeps no notes.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #define UNREADABLE_MAX 8

@@ -1,6 +1,5 @@
 #include "util/utf8.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* Characters that change how others are shown, or are not shown themselves. */

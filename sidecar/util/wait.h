@@ -11,8 +11,6 @@
  * A handled signal shortens one pause, but does not end the wait.
  */
 
-#include <stdbool.h>
-
 #include "util/clocks.h"
 
 struct wait {

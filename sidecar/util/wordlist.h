@@ -1,6 +1,5 @@
 #pragma once
 /* Lists of words with blanks between them, such as unit names. Pure. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #define WORDLIST_WORD_SIZE 256

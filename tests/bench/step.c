@@ -87,7 +87,7 @@ static void measure_and_print(const char *what, bool follows, unsigned batch, vo
     length = 0;
 }
 
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: %s\n", file, line, expression);
     abort();

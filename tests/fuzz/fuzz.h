@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 #include <stdio.h>
 #include <stdlib.h>
 
-static inline _Noreturn void fuzz_assert_failed(const char *what, const char *file, int line)
+[[noreturn]] static inline void fuzz_assert_failed(const char *what, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: does not hold: %s\n", file, line, what);
     abort();

@@ -52,7 +52,7 @@ static void check_entry(const struct manifest *manifest, size_t index)
 static void load(struct chunks *store, const struct sync_id *root)
 {
     static const struct seal_key key;
-    struct manifest manifest = {0}, again = {0};
+    struct manifest manifest = {}, again = {};
     struct problem problem;
 
     if (manifest_load(root, &(struct chunk_source){fetch, store}, NULL, &manifest, &problem) != SYNC_OK)
@@ -73,7 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct sync_id input = {{1}}, root = {{2}};
     uint8_t bytes[8 + SYNC_ID_SIZE + 4];
     struct wire w = {.data = bytes, .size = sizeof bytes};
-    struct chunks store = {0};
+    struct chunks store = {};
 
     wire_put_bytes(&w, "GLM\1\0\0\0\1", 8);
     wire_put_bytes(&w, &input, sizeof input);

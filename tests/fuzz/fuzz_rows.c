@@ -91,7 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         bool null = stop - at == 2 && memcmp(at, "\\N", 2) == 0;
 
         cells[table.columns++] =
-            null ? (struct table_cell){0} : (struct table_cell){.data = at, .size = (size_t)(stop - at)};
+            null ? (struct table_cell){} : (struct table_cell){.data = at, .size = (size_t)(stop - at)};
         at = stop + 1;
     }
     if (data[0] == 'l')

@@ -8,7 +8,7 @@ static void check_event(const char *line)
 {
     static struct trace_event event, again;
     static char text[TRACE_EVENT_MAX], second[TRACE_EVENT_MAX];
-    struct trace_error error = {0};
+    struct trace_error error = {};
 
     if (trace_event_parse(line, &event, &error) < 0) {
         FUZZ_ASSERT(error.what != NULL && error.column >= 1);
@@ -24,7 +24,7 @@ static void check_command(const char *line)
 {
     struct lease_command command, again;
     char text[TRACE_LINE_MAX], second[TRACE_LINE_MAX];
-    struct trace_error error = {0};
+    struct trace_error error = {};
 
     if (trace_command_parse(line, &command, &error) < 0) {
         FUZZ_ASSERT(error.what != NULL && error.column >= 1);
@@ -40,7 +40,7 @@ static void check_command(const char *line)
 static void check_state(const char *line)
 {
     static struct lease lease;
-    struct trace_error error = {0};
+    struct trace_error error = {};
 
     if (trace_state_parse(line, &lease, &error) < 0)
         FUZZ_ASSERT(error.what != NULL);

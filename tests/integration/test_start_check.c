@@ -52,8 +52,8 @@ static int setup(void **state)
     shell("mkdir state run hooks && mount -t tmpfs -o size=64k,nr_inodes=20 state state && "
           "mount -t tmpfs -o size=64k run run && "
           "for h in own process systemd; do echo '#!/bin/sh' >hooks/$h; done && chmod +x hooks/*");
-    config = (struct config){0};
-    check = (struct start_check){0};
+    config = (struct config){};
+    check = (struct start_check){};
     strcpy(config.state_dir, path_in_root("state"));
     strcpy(config.run_dir, path_in_root("run"));
     use_promote_hook("hooks/own");
@@ -71,7 +71,7 @@ static int teardown(void **state)
 /* @expected NULL: the controller can start. */
 static void assert_problem(const char *expected)
 {
-    struct problem problem = {0};
+    struct problem problem = {};
     bool found = start_check_fails(&check, &config, &problem);
 
     if (expected ? !found || !strstr(problem.reason, expected) || !problem.remedy[0] : found)

@@ -147,14 +147,14 @@ static void clear_irrelevant_state(struct world *w)
         host_may_die || w->budget[FAULT_KILL] + w->budget[FAULT_BOTH] + w->budget[FAULT_STOP] > 0;
 
     if (w->budget[FAULT_LAG] + w->budget[FAULT_LOSS] == 0)
-        w->before = (struct lease_row){0};
+        w->before = (struct lease_row){};
     for (unsigned i = 0; i < spec->hosts; i++) {
         struct host *h = &w->hosts[i];
 
         if (!host_may_die && !h->unattended)
             h->disk_epoch_seen = 0;
         if (!sidecar_may_end && h->alive && !w->leases[i].shutting_down)
-            h->file = (struct state_file){0};
+            h->file = (struct state_file){};
         if (spec->quick && !spec->downgrades && w->leases[i].bond.quick_deadline_ns != 0 &&
             !h->save.pending && w->leases[i].disk.deadline_ns <= w->leases[i].bond.quick_deadline_ns)
             w->leases[i].disk.deadline_ns = 0; /* it decides only when the file is written again */

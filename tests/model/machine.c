@@ -53,7 +53,7 @@ static void store_page(struct host *h)
 
 static struct page_view read_page(const struct host *h)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     load_page(h);
     return page_read(&page, &clock);

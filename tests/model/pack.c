@@ -41,7 +41,7 @@ size_t pack_world(const struct world *w, const struct world *base, uint8_t *buf)
 void pack_restore_world(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes)
 {
     uint8_t *at[HOSTS_MAX + 1];
-    size_t size[HOSTS_MAX + 1] = {0}, p = 0, i = 0;
+    size_t size[HOSTS_MAX + 1] = {}, p = 0, i = 0;
     const uint8_t *end = buf + bytes;
 
     world_copy(w, base);

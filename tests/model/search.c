@@ -300,7 +300,7 @@ void search_run(const struct world *first, uint64_t bytes_max, bool verbose, str
     memory_max = bytes_max;
     free_all();
     world_copy(&base, first);
-    visit(&base, 0, (struct action){0}, &is_new);
+    visit(&base, 0, (struct action){}, &is_new);
     enqueue(0, &base, 0);
     uint32_t failing_state = verdict.failed ? 0 : search_levels(ret);
 

@@ -35,7 +35,6 @@
  *   host at any tick before the deadline.
  */
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -326,7 +325,7 @@ struct verdict {
 extern struct verdict verdict;
 
 /* check.c */
-void check_fail(enum rule rule, unsigned host, const char *format, ...) __attribute__((format(printf, 3, 4)));
+[[gnu::format(printf, 3, 4)]] void check_fail(enum rule rule, unsigned host, const char *format, ...);
 const char *check_rule_name(enum rule rule);
 const char *host_name(unsigned host);
 void check_start(struct world *w, unsigned host);

@@ -12,7 +12,7 @@
 
 #include "verb.h"
 
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: the core's own invariant does not hold: %s\n", file, line, expression);
     abort();

@@ -128,7 +128,7 @@ static bool write_matches(const struct play *p)
 
 void play_answer(struct play *p, enum lease_result answer, bool non_primary)
 {
-    struct lease_event e = {0};
+    struct lease_event e = {};
 
     if (p->lease.op.is_write) {
         e.type = LEASE_EVENT_WRITE;

@@ -2,7 +2,6 @@
 /*
  * One scripted member: the core, a database row and a controller. README.md lists the verbs.
  */
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "lease/core/lease.h"

@@ -421,7 +421,7 @@ void check_step(void (*step)(struct world *, struct host *, struct lease_event *
         check_asserted();
 }
 
-_Noreturn void check_sim_bug(const char *what)
+[[noreturn]] void check_sim_bug(const char *what)
 {
     fprintf(stderr, "sim: %s: the simulator itself is wrong\n", what);
     abort();

@@ -89,8 +89,8 @@ struct check {
 
 void check_init(struct check *c, const struct profile *profile);
 /* @host: the host whose core is suspected. */
-void check_fail(struct check *c, enum rule rule, int host, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+[[gnu::format(printf, 4, 5)]] void check_fail(struct check *c, enum rule rule, int host, const char *format,
+                                              ...);
 const char *check_rule_name(enum rule rule);
 
 void check_start(struct world *w, struct host *h);
@@ -126,7 +126,7 @@ void check_asserted(void);
 /* Calls @step; an assertion of the core comes back here. */
 void check_step(void (*step)(struct world *, struct host *, struct lease_event *), struct world *w,
                 struct host *h, struct lease_event *e);
-_Noreturn void check_sim_bug(const char *what);
+[[noreturn]] void check_sim_bug(const char *what);
 
 /* Tests that each checker fires. Returns the number of failures. */
 unsigned selftest_run(void);

@@ -52,7 +52,7 @@ static void read_members(struct file_worker *k)
         if (rows[best].preference == SYNC_PREFER_NONE)
             break;
         strcpy(k->preferred[place], host_name(best));
-        rows[best] = (struct report_row){0};
+        rows[best] = (struct report_row){};
     }
 }
 
@@ -268,7 +268,7 @@ static void move_head(struct world *w, struct host *h)
     row->head = step->head;
     s->moves_head = true;
     if (step->ends_restore)
-        s->wanted.restore = (struct sync_restore){0};
+        s->wanted.restore = (struct sync_restore){};
 }
 
 /* Each chunk has its own transaction. */
@@ -331,7 +331,7 @@ static bool finish_apply(struct file_disk *d)
     for (unsigned i = 0; i < FILES; i++)
         if (d->staged.version[i] != 0)
             d->known.version[i] = d->staged.version[i];
-    d->staged = (struct tree){0};
+    d->staged = (struct tree){};
     d->backed_up = d->half_applied = false;
     return true;
 }
@@ -405,7 +405,7 @@ static bool save(struct world *w, struct host *h)
     if (w->now < h->disk_bad_until && h->disk_fails)
         return end_with(k, SYNC_FAILED, "state_dir cannot be written");
     if (k->step.kind == SYNC_DROP_SEED) {
-        f->disk.seed = (struct sync_seed){0};
+        f->disk.seed = (struct sync_seed){};
         return use_disk(w, h);
     }
     f->disk.record = k->protocol.record;

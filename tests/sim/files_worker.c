@@ -131,7 +131,7 @@ static void begin_step(struct world *w, struct host *h)
         aim_at(w, h, w->options.aim_percent / 5);
     k->busy = true;
     k->phase = 0;
-    k->outcome = (struct sync_outcome){0};
+    k->outcome = (struct sync_outcome){};
     steps_continue(w, h);
 }
 
@@ -211,8 +211,8 @@ void files_on_sidecar_start(struct world *w, struct host *h)
     struct file_host *f = files_of(w, h);
 
     f->worker.alive = f->facts.must_flush = false;
-    f->order = (struct lease_sync_order){0};
-    f->report = f->accepted = (struct file_report){0};
+    f->order = (struct lease_sync_order){};
+    f->report = f->accepted = (struct file_report){};
     worker_start(w, h);
 }
 

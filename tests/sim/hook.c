@@ -89,7 +89,7 @@ static void run_promote(struct world *w, struct host *h)
     struct sim_promote *p = &h->promote;
 
     clock_select(h, w->now);
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     if (!watchdog_ready(w, h) && page_read(&h->page, &clock).state == PAGE_STATE_ARMED) {
         world_schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);

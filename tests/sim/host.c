@@ -59,7 +59,7 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
     else
         h->disk = h->cache;
     if (disk_lost)
-        h->cache = h->disk = (struct state_file){0};
+        h->cache = h->disk = (struct state_file){};
     clock_rebase(h, w->now);
     h->clock.asleep = h->clock.stopped = false;
     h->clock.mono_ns = h->clock.raw_ns = random_between(w, 5 * S, 20 * S);

@@ -161,7 +161,7 @@ static int run_controls(const char *program)
         const struct profile *p = &profiles[i];
         uint32_t broken = 0;
         uint64_t seed = 1;
-        struct check c = {0};
+        struct check c = {};
 
         for (; seed <= CONTROL_SEEDS && !c.failed; seed++) {
             run_seed(seed, p, false, &c);
@@ -186,7 +186,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
                      bool verbose, bool edges)
 {
     double began = cpu_seconds();
-    struct check c = {0};
+    struct check c = {};
 
     for (uint64_t seed = first; seed < first + seeds; seed++) {
         const struct profile *p = only ? only : profile_of_seed(seed);

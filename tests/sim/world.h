@@ -7,7 +7,6 @@
  * from outside.
  */
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -363,8 +362,7 @@ bool random_chance(struct world *w, unsigned percent);
 
 /* simlog.c. Logging is on only for --verbose and for the rerun of a failing seed, so other runs stay fast. */
 #define simlog(w, ...) ((w)->logging ? simlog_line((w), __VA_ARGS__) : (void)0)
-void simlog_line(struct world *w, const char *source, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+[[gnu::format(printf, 3, 4)]] void simlog_line(struct world *w, const char *source, const char *format, ...);
 void simlog_reset(void);
 void simlog_print(unsigned last);
 

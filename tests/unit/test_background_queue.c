@@ -18,7 +18,7 @@ static bool entry_survives_hour_of_errors(unsigned error)
 {
     static const struct client_config config = {.endpoint_count = 1};
     static struct route route = {.config = &config};
-    struct background_queue queue = {0};
+    struct background_queue queue = {};
     unsigned answers = 0;
 
     background_queue_init(&queue, &route, count_answer, &answers);

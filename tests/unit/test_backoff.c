@@ -67,7 +67,7 @@ static int teardown(void **state)
 /* True if the connection was allowed. It then ends with @error. */
 static bool try_connect(const struct worker_config *config, unsigned error)
 {
-    struct worker_result result = {0};
+    struct worker_result result = {};
     struct backoff_attempt attempt;
     enum backoff_kind kind = error == CR_SSL_CONNECTION_ERROR ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
 
@@ -113,7 +113,7 @@ static void test_lost_connection_allows_one_try(void **state)
 
 static void test_interrupted_try_does_not_cause_full_pause(void **state)
 {
-    struct worker_result result = {0};
+    struct worker_result result = {};
     struct backoff_attempt attempt;
     (void)state;
 

@@ -235,7 +235,7 @@ static void test_shell_of_a_failed_start_hides_no_copy(void **state)
 
 static int owner_after_making(const char *directory, const char *run_as, const char *state_dir, bool start)
 {
-    struct hook_scripts scripts = {0};
+    struct hook_scripts scripts = {};
     struct stat st;
 
     format_text(scripts.pid_file, sizeof scripts.pid_file, "%.200s/pid", directory);
@@ -268,7 +268,7 @@ static void test_numeric_owner_gets_its_group_as_root(void **state)
 {
     static const unsigned rows[][2] = {{4, 65534} /* the user sync */, {54321, 54321}};
     const char *directory = FSIO_PATH("/run", basename(dir));
-    struct hook_scripts scripts = {0};
+    struct hook_scripts scripts = {};
     struct stat st;
 
     (void)state;

@@ -211,7 +211,7 @@ static void test_own_row_shows_the_current_state(void **state)
     assert_string_equal(text_of(entry("members", 0), "comment"), "Acting as leader.");
     assert_string_equal(text_of(entry("members", 0), "page"), "http://10.0.0.1:8008/");
     assert_int_equal(json_integer_value(json_object_get(rendered, "members_read_s")), 2);
-    dashboard.members = dashboard.history = (struct dashboard_table){0};
+    dashboard.members = dashboard.history = (struct dashboard_table){};
     render();
     assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
     assert_string_equal(text_of(entry("members", 0), "name"), "m2");

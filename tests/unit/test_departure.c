@@ -30,7 +30,7 @@ static struct departure_facts last_member(void)
         assert_int_equal(departure_decide(&f), expected);                                                    \
     } while (0)
 
-#define NO_ANSWER (f.db_answered = false, f.lease = (struct membership){0})
+#define NO_ANSWER (f.db_answered = false, f.lease = (struct membership){})
 #define HAS_LEFT  (f.service_enabled = f.units_gated = f.leads = f.lease.held = false)
 
 static void test_member_is_last_only_without_a_successor(void **state)
@@ -49,7 +49,7 @@ static void test_member_is_last_only_if_lease_is_free_or_its_own(void **state)
     ASSERT_DEPARTURE(DEPARTURE_HAS_SUCCESSOR, strcpy(f.lease.holder, "other"));
     ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.leads = false);
     ASSERT_DEPARTURE(DEPARTURE_RETIRED_BY_OTHER, f.lease.retired = true, strcpy(f.lease.retired_by, "other"));
-    ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.lease = (struct membership){0});
+    ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.lease = (struct membership){});
 }
 
 static void test_free_row_is_watched_first(void **state)

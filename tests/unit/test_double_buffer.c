@@ -46,7 +46,7 @@ static void test_double_buffer_gives_the_newest_copy_once(void **state)
 }
 
 /* Each post is one byte repeated. */
-static _Noreturn void write_forever(char *data, size_t size)
+[[noreturn]] static void write_forever(char *data, size_t size)
 {
     for (unsigned i = 0;; i++) {
         memset(data, (int)(i % 256), size);

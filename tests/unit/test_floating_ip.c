@@ -85,7 +85,7 @@ static void test_interface_follows_from_the_network(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct floating_ip_list all = {.count = 1};
-        struct problem problem = {0};
+        struct problem problem = {};
 
         assert_null(floating_ip_parse(cases[i][0], all.list));
         const struct interface *chosen = floating_ip_choose_interface(all.list, &all, &host, &problem);
@@ -141,11 +141,11 @@ static void test_silent_leader_needs_fresh_proof(void **state)
 {
     (void)state;
     assert_int_equal(
-        seconds_until_move(&(struct uplink_move){0}, &(struct uplink_comparison){.follower = 1}, 1), 3);
+        seconds_until_move(&(struct uplink_move){}, &(struct uplink_comparison){.follower = 1}, 1), 3);
     assert_int_equal(
-        seconds_until_move(&(struct uplink_move){0}, &(struct uplink_comparison){.follower = 1}, 0), 0);
-    assert_int_equal(seconds_until_move(&(struct uplink_move){0}, &(struct uplink_comparison){0}, 1), 0);
-    assert_int_equal(seconds_until_move(&(struct uplink_move){0},
+        seconds_until_move(&(struct uplink_move){}, &(struct uplink_comparison){.follower = 1}, 0), 0);
+    assert_int_equal(seconds_until_move(&(struct uplink_move){}, &(struct uplink_comparison){}, 1), 0);
+    assert_int_equal(seconds_until_move(&(struct uplink_move){},
                                         &(struct uplink_comparison){.follower = 1, .blocked = true}, 1),
                      0);
     assert_true(uplink_is_better(3, 1, 2)); /* the second gateway is off */
@@ -157,7 +157,7 @@ static void test_pause_between_moves_grows(void **state)
 {
     static const unsigned pauses_s[] = {3, 30, 60, 120, 240, 480, 960, 1920, 1920};
     struct uplink_comparison c = {.follower = 1};
-    struct uplink_move move = {0};
+    struct uplink_move move = {};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(pauses_s); i++)

@@ -10,7 +10,7 @@
 
 static void test_histogram_bounds_are_inclusive(void **state)
 {
-    struct histogram h = {0};
+    struct histogram h = {};
 
     (void)state;
     histogram_add(&h, 0);

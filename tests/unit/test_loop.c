@@ -48,7 +48,7 @@ static void count(void *userdata)
 
 static void test_timer_fires_once(void **state)
 {
-    struct context ctx = {0}, never = {0};
+    struct context ctx = {}, never = {};
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
@@ -95,7 +95,7 @@ static void on_next_iteration(void *userdata)
 /* The timer may fire 5 ms early or late. It shares a wake-up with another event, and causes no extra one. */
 static void test_inexact_timer_shares_wake_up(void **state)
 {
-    struct context ctx = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
+    struct context ctx = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {};
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
@@ -125,7 +125,7 @@ static void drain(void *userdata)
 
 static void test_unwatched_descriptor_is_not_reported(void **state)
 {
-    struct context ctx = {.fd = eventfd(1, EFD_CLOEXEC)}, exit_timer = {0};
+    struct context ctx = {.fd = eventfd(1, EFD_CLOEXEC)}, exit_timer = {};
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
@@ -148,7 +148,7 @@ static void on_signal(void *userdata, int signal)
 
 static void test_signal_is_delivered(void **state)
 {
-    struct context ctx = {0};
+    struct context ctx = {};
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
@@ -167,7 +167,7 @@ static void send_signal(void *userdata)
 
 static void test_after_callback_runs_after_timers_and_signals(void **state)
 {
-    struct context ctx = {0}, after = {0};
+    struct context ctx = {}, after = {};
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
@@ -223,7 +223,7 @@ static void compete_for_cpu(void *userdata)
 
 static void measure_stall(loop_fn fn, uint64_t *ret_total, uint64_t *ret_own)
 {
-    struct context ctx = {0};
+    struct context ctx = {};
 
     assert_int_equal(loop_new(&ctx.loop), 0);
     assert_int_equal(loop_set_timer(ctx.loop, 0, 0, fn, &ctx), 0);

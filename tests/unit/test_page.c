@@ -56,7 +56,7 @@ static uint64_t deadline_in(uint64_t ns)
 
 static struct page_view read_page(void)
 {
-    struct page_clock fresh = {0};
+    struct page_clock fresh = {};
 
     return page_read(page, &fresh);
 }
@@ -234,7 +234,7 @@ static void test_anchor_is_consistent_after_writer_is_killed(void **state)
         kill(pid, SIGKILL);
         assert_int_equal(waitpid(pid, NULL, 0), pid);
 
-        struct page_clock clock = {0};
+        struct page_clock clock = {};
         struct page_view view = page_read(page, &clock);
 
         assert_true(clock.anchor_seq != 0);
@@ -263,7 +263,7 @@ static atomic_ulong fences;
 
 static void *fence_on_order_thread(void *userdata)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     (void)userdata;
     while (!atomic_load(&stop_threads)) {
@@ -308,7 +308,7 @@ static void test_each_order_causes_one_fence(void **state)
 
 static void *begin_fence_thread(void *userdata)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     (void)userdata;
     while (!atomic_load(&stop_threads)) {

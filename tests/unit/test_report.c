@@ -34,7 +34,7 @@ static int reset(void **state)
                                     .has_takeover = true,
                                     .detail = {.known = true, .start = {START_GOOD, 3}}};
     advice_set_lease("app");
-    summary = (struct lease_summary){0};
+    summary = (struct lease_summary){};
     facts = (struct lease_facts){.lease = "app",
                                  .failover_ms = BOUND_MS,
                                  .context.row = &row,
@@ -137,7 +137,7 @@ static void test_cured_crash_loop_stays_away_during_a_switchover(void **state)
 
 static void test_settings_differ_only_if_both_are_known(void **state)
 {
-    struct member_detail a = {0}, b = {0};
+    struct member_detail a = {}, b = {};
     char filler[DETAIL_TEXT_SIZE];
 
     (void)state;

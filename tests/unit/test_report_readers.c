@@ -57,7 +57,7 @@ static bool reaches_check(const struct report_kind_info *info)
 static bool reaches_list(const struct report_kind_info *info)
 {
     const struct listing listing = {
-        .facts = &(struct lease_facts){0}, .report = &view.report, .alarms = &(struct table){0}};
+        .facts = &(struct lease_facts){}, .report = &view.report, .alarms = &(struct table){}};
     enum report_kind kind = view.report.list[0].kind;
     _cleanup_(freep) char *text = NULL;
     size_t size;
@@ -87,7 +87,7 @@ static bool reaches_metrics(const struct report_kind_info *info)
     struct strbuf out;
 
     strbuf_init(&out, text, sizeof text);
-    metrics_render(&view, &(struct view_now){0}, &out);
+    metrics_render(&view, &(struct view_now){}, &out);
     return view.report.list[0].kind == REPORT_LEADER || strstr(text, FORMAT(64, "code=\"%s\"", info->code));
 }
 

@@ -134,7 +134,7 @@ static void test_differing_code_is_replaced_unless_newer(void **state)
             fail_msg("case %zu", i);
     }
     const struct schema_survey old = {.known = true, .objects = TABLE(2, CELL("VIEW v"), CELL("s"))},
-                               none = {0};
+                               none = {};
 
     assert_int_equal(schema_survey_part_state(&old, &part), SCHEMA_DIFFERS);
     assert_int_equal(schema_survey_part_state(&none, &part), SCHEMA_MISSING);

@@ -189,7 +189,7 @@ static struct cli_options parse_flag(const struct option_row *o)
     static const struct cli_verb verb = {"enable", "", .takes_options = true};
     static char name[] = "enable", flag[64], argument[64];
     char *argv[] = {name, flag, argument, NULL};
-    struct cli_options options = {0};
+    struct cli_options options = {};
 
     snprintf(flag, sizeof flag, "--%s", o->flag.name);
     strcpy(argument, sample_argument(o));

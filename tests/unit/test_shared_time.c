@@ -28,7 +28,7 @@ static uint64_t update(struct shared_time *time, unsigned node_ms, unsigned newe
 
 static void test_quick_read_makes_up_for_slow_first_one(void **state)
 {
-    struct shared_time time = {0};
+    struct shared_time time = {};
 
     (void)state;
     assert_int_equal(update(&time, 50000, 49000, 1000, 1400), 50000);
@@ -37,7 +37,7 @@ static void test_quick_read_makes_up_for_slow_first_one(void **state)
 
 static void test_step_of_node_moves_it_by_no_more_than_first_read(void **state)
 {
-    struct shared_time time = {0};
+    struct shared_time time = {};
 
     (void)state;
     update(&time, 50000, 49000, 1000, 1005);
@@ -48,7 +48,7 @@ static void test_step_of_node_moves_it_by_no_more_than_first_read(void **state)
 
 static void test_later_heartbeat_moves_it_and_ends_the_lag(void **state)
 {
-    struct shared_time time = {0};
+    struct shared_time time = {};
 
     (void)state;
     update(&time, 50000, 49000, 1000, 1400);

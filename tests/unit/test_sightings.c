@@ -23,7 +23,7 @@ static struct rows_member leader;
 static int setup(void **state)
 {
     (void)state;
-    sightings = (struct sightings){0};
+    sightings = (struct sightings){};
     sightings_set_timing(&sightings, 2 * LEASE_NS_PER_S, 2 * LEASE_NS_PER_S);
     leader = (struct rows_member){.member.name = "h1", .role = "leader"};
     return 0;

@@ -14,13 +14,12 @@ static void count(struct busiest *b, const char *path, uint64_t size, uint64_t h
     struct sync_id id = {{1}};
     struct manifest_entry file = {.path = (char *)path, .size = size, .chunks = &id, .chunk_count = 1};
 
-    busiest_count(b, &(struct manifest){.entries = &file, .entry_count = 1}, &(struct chunks){0},
-                  hour * 3600);
+    busiest_count(b, &(struct manifest){.entries = &file, .entry_count = 1}, &(struct chunks){}, hour * 3600);
 }
 
 static void test_small_writes_add_up_among_many_files(void **state)
 {
-    struct busiest b = {0};
+    struct busiest b = {};
 
     (void)state;
     count(&b, "/large", 30000, 0);
@@ -38,7 +37,7 @@ static void test_small_writes_add_up_among_many_files(void **state)
 
 static void test_sealed_name_keeps_its_end_and_is_authentic(void **state)
 {
-    struct busiest b = {0}, opened;
+    struct busiest b = {}, opened;
     uint8_t sealed[BUSIEST_SEALED_MAX];
     struct seal_key key;
 

@@ -20,7 +20,7 @@
 static uint64_t seed, random_state;
 static char text[TRACE_EVENT_MAX], reprinted[TRACE_EVENT_MAX];
 
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: %s\n", file, line, expression);
     abort();

@@ -226,7 +226,7 @@ static void test_device_is_fed_only_within_the_deadline(void **state)
 
 static void test_device_is_disarmed_only_after_the_stop(void **state)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
 
     (void)state;
     arm_as_leader();

@@ -285,7 +285,7 @@ void check_certificates(const struct check_facts *facts, struct findings *f)
 {
     FACTS_FOREACH_NODE (n, facts) {
         struct certificate_facts server = {.use = CERTIFICATE_SERVER, .path = n->endpoint};
-        struct tm tm = {0};
+        struct tm tm = {};
 
         /* Only a session with TLS has this value. */
         if (!strptime(facts_node_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))

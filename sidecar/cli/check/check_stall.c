@@ -218,7 +218,7 @@ static bool names_galera_port(const struct check_facts *facts, const char *flags
 
 static size_t check_unlisted_nodes(const struct check_facts *facts, const char *cause, struct findings *f)
 {
-    struct cluster_view_endpoint views[CONFIG_ENDPOINTS_MAX] = {0};
+    struct cluster_view_endpoint views[CONFIG_ENDPOINTS_MAX] = {};
     char flags[FINDING_TEXT_SIZE / 2];
 
     for (size_t i = 0; i < facts->node_count; i++) {

@@ -135,7 +135,7 @@ static void query_fences(struct blocking *db, const struct config *c, struct dat
 static void query_lease(struct blocking *db, const struct collect_login *l, struct database_facts *d)
 {
     const char *lease = l->config->name;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
     if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER ||
@@ -163,7 +163,7 @@ static struct blocking *connect_to(const struct node_facts *n, const struct coll
 {
     struct blocking *db = NULL;
     struct blocking_config k;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     if (!n)
         return NULL;

@@ -42,7 +42,7 @@ struct node_probe {
 
 static const char *find_lookup_error(const char *text)
 {
-    struct endpoint endpoint = {0};
+    struct endpoint endpoint = {};
 
     endpoint_parse(text, &endpoint);
     return resolver_is_waiting(endpoint.host, true) ? RESOLVER_SILENT_TEXT : resolver_failure(endpoint.host);
@@ -165,7 +165,7 @@ static int open_node(const struct collect_login *l, const struct node_facts *n, 
 static void probe_replication(const struct collect_login *l, struct node_facts *n)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable ||
         schema_age_is_unusable(n->server.schema_age))
@@ -202,7 +202,7 @@ static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_
 static void probe_pulse(struct blocking *db, const char *lease, struct node_facts *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char sql[WORKER_SQL_MAX];
 
     if (pulse_statement(sql, sizeof sql, lease, NULL, false) < 0)
@@ -249,7 +249,7 @@ static unsigned try_access(struct blocking *db, const char *lease, bool as_sidec
                            struct read_failure *failure)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     /* It is sent as a read, which does not wait in a stall. Its answer has no table. */
     int r = blocking_query(db, false, FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar), &t, &error);
@@ -295,7 +295,7 @@ static void probe_catalog(void *userdata)
     struct node_facts *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     struct blocking_config k;
 
     config_get_connection(p->login->config, n->endpoint, &k);
@@ -323,7 +323,7 @@ static void probe_node(void *userdata)
     uint64_t pause_ns =
         p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
 
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = open_node(p->login, n, false, &db, &error);
 
     n->error = error.error;

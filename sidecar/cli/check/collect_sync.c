@@ -39,7 +39,7 @@ static enum sync_result compare_paths(struct store *store, const struct config *
                                       struct problem *problem)
 {
     const struct chunk_source source = store_source(store);
-    _cleanup_(manifest_deinit) struct manifest head = {0};
+    _cleanup_(manifest_deinit) struct manifest head = {};
     enum sync_result r = manifest_load(&store->stored.head.root, &source, NULL, &head, problem);
 
     if (r != SYNC_OK)

@@ -96,7 +96,7 @@ void collect_units(struct check_facts *facts)
     struct host_facts *h = &facts->host;
     _cleanup_(manager_close) struct manager m = {.deadline_ns =
                                                      clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
-    _cleanup_(unit_set_deinit) struct unit_set set = {0};
+    _cleanup_(unit_set_deinit) struct unit_set set = {};
     struct shape shape = {.set = &set, .excluded = c->controller_exclude};
     int r = unit_set_read(&set, &m, c->controller_unit);
 
@@ -131,7 +131,7 @@ static bool read_units(struct unit_set *set, struct manager *m, const char *name
 
 static void collect_service(const struct config *c, struct manager *m, struct host_facts *h)
 {
-    _cleanup_(unit_set_deinit) struct unit_set set = {0};
+    _cleanup_(unit_set_deinit) struct unit_set set = {};
     bool known = read_units(&set, m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", c->name));
     const struct unit_info *u = known ? &set.units[0] : NULL;
 
@@ -150,7 +150,7 @@ void collect_other_units(struct check_facts *facts)
     struct host_facts *h = &facts->host;
     _cleanup_(manager_close) struct manager m = {.deadline_ns =
                                                      clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
-    _cleanup_(unit_set_deinit) struct unit_set set = {0};
+    _cleanup_(unit_set_deinit) struct unit_set set = {};
 
     collect_service(c, &m, h);
     if (read_units(&set, &m, c->track_unit))

@@ -1,6 +1,5 @@
 #pragma once
 /* What `check` collects (collect.h) and judges (check.h). Text from the database is sanitised. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Parses values and times in Galera's wsrep_provider_options. Pure. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -365,7 +365,7 @@ static void prove_start(struct drill *d, const struct drill_view *v)
     if (d->move.tries > 0 && d->move.to != host && d->move.from_proven && ++d->move.to->lost_elections > 1)
         fail_host(d, d->move.to, SOURCE_DRILL,
                   TEXT(advise("It did not take over, and %s did. Run {check} on it."), host->name));
-    d->move = (struct drill_move){0};
+    d->move = (struct drill_move){};
 }
 
 /*
@@ -529,7 +529,7 @@ static void give_up_move(struct drill *d, const struct drill_view *v)
         drill_abandon(d, reason);
     else
         drill_interrupt(d, reason);
-    d->move = (struct drill_move){0};
+    d->move = (struct drill_move){};
 }
 
 /* True while the last try may still stop the current controller. */
@@ -549,7 +549,7 @@ static bool follow_request(struct drill *d, const struct drill_view *v)
     if (same_epoch && d->now_ns - m->asked_ns < RETRY_NS)
         return true;
     if (written && strcmp(v->facts.outcome, ACTION_JOB_REFUSAL) == 0) {
-        *m = (struct drill_move){0};
+        *m = (struct drill_move){};
         d->outage.host = NULL;
         return false;
     }

@@ -93,7 +93,7 @@ static int load_disk(struct files_job *job, struct side *ret)
     enum sync_result r = disk_new(&f->settings.disk, &disk, &problem);
 
     if (r == SYNC_OK)
-        r = disk_scan(disk, list, &(struct chunks){0}, DISK_FINAL | DISK_ANY_MOUNT, &ret->files, &problem);
+        r = disk_scan(disk, list, &(struct chunks){}, DISK_FINAL | DISK_ANY_MOUNT, &ret->files, &problem);
     disk_free(disk);
     return files_print_problem(r, &problem, "Nothing was compared");
 }
@@ -127,7 +127,7 @@ static int open_memory(int *ret_fd)
 static int load_content(struct diff *d, const struct side *side, const struct manifest_entry *e, int *ret_fd,
                         bool *binary)
 {
-    _cleanup_(chunks_deinit) struct chunks fetched = {0};
+    _cleanup_(chunks_deinit) struct chunks fetched = {};
     const struct chunk_source source = store_source(&d->job->files.store);
     struct problem problem;
     int r = open_memory(ret_fd);

@@ -293,7 +293,7 @@ static int verify_other_leases(const struct config *c)
 {
     static struct config other;
     static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
@@ -341,7 +341,7 @@ int files_verify_overlaps(const struct config *c, struct blocking *db)
 
 void files_warn_of_access(struct files *f, const struct manifest *manifest)
 {
-    struct review review = {0};
+    struct review review = {};
 
     review_access(&f->settings.disk, manifest, &review);
     for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)

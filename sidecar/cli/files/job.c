@@ -129,7 +129,7 @@ enum content { CONTENT_NONE, CONTENT_OTHER, CONTENT_BINARY, CONTENT_SQLITE };
 /* Raises *@content to what the first chunk of @entry shows. @entry may be NULL. */
 static int classify(struct files *f, const struct manifest_entry *entry, enum content *content)
 {
-    _cleanup_(chunks_deinit) struct chunks chunks = {0};
+    _cleanup_(chunks_deinit) struct chunks chunks = {};
     const struct chunk_source source = store_source(&f->store);
     struct problem problem;
     enum content found = CONTENT_OTHER;
@@ -238,7 +238,7 @@ static int drop_unselected(struct manifest *m, const struct sync_selection *only
 {
     _cleanup_(manifest_deinit) struct manifest all = *m;
 
-    *m = (struct manifest){0};
+    *m = (struct manifest){};
     for (size_t i = 0; i < all.entry_count; i++)
         if (selection_has(only, all.entries[i].path) && !manifest_add(m, &all.entries[i]))
             return output_fail(CLI_FAILED, "out of memory");

@@ -37,7 +37,7 @@ static const char *part_of(const struct sync_selection *only)
 
 static int verify_snapshot(struct files_job *job, const struct manifest *manifest)
 {
-    _cleanup_(chunks_deinit) struct chunks damaged = {0};
+    _cleanup_(chunks_deinit) struct chunks damaged = {};
     struct problem problem;
     char path[PATH_MAX];
     int r =
@@ -90,7 +90,7 @@ static int verify_request(struct restore *t, const struct sync_snapshot *snapsho
 static int ask(struct restore *t)
 {
     struct files *f = &t->job->files;
-    _cleanup_(manifest_deinit) struct manifest manifest = {0};
+    _cleanup_(manifest_deinit) struct manifest manifest = {};
     struct sync_snapshot snapshot;
     struct problem problem;
     enum sync_result result = SYNC_RETRY;
@@ -117,7 +117,7 @@ static int submit(struct restore *t, enum action action, const char *target, uin
 {
     const struct files *f = &t->job->files;
     const char *given = f->options->reason;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char reason[ROWS_TEXT_MAX + 1];
     const struct blocking_request_args request = {
         .action = action, .lease = f->config->name, .target = target, .reason = reason};
@@ -197,7 +197,7 @@ static bool restart_was_refused(struct restore *t)
 {
     const struct files *f = &t->job->files;
     char member[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, outcome, &error);
 
     if (r != BLOCKING_OK && error.text[0] && !t->warned) {
@@ -219,7 +219,7 @@ static int await_start(const struct restore *t)
 
     fflush(stdout);
     do {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
 
         blocking_set_timeout(f->store.db, f->options->timeout_ns);
         if (session_read_members(f->store.db, false, f->config->name, &members.list, &members.count) !=
@@ -270,7 +270,7 @@ static int await_restore(struct restore *t)
     bool pending = true;
 
     do {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
 
         /* The members come first: if the request is still open afterwards, their starts have not applied it.
          */

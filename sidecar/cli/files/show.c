@@ -201,7 +201,7 @@ static int flag_deletions(struct files *f, json_t *snapshots)
  */
 static const char *compare_with_head(struct files *f, bool holds, json_t *overview, struct problem *problem)
 {
-    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {};
 
     if (!f->has_key)
         return f->key_problem.reason;
@@ -402,7 +402,7 @@ static void print_entry(const json_t *e)
 static int show_snapshot(struct files_job *job)
 {
     const struct files *f = &job->files;
-    _cleanup_(manifest_deinit) struct manifest manifest = {0};
+    _cleanup_(manifest_deinit) struct manifest manifest = {};
     json_auto_t *entries = json_array();
     struct sync_snapshot snapshot;
     int r = files_job_load_snapshot(job, &snapshot, &manifest);

@@ -42,7 +42,7 @@ static void list_programs(const struct config *c, enum script_option hook, struc
                                                 [SCRIPT_DEMOTE] = c->demote,
                                                 [SCRIPT_CHECK] = c->check,
                                                 [SCRIPT_FENCE] = c->fence};
-    _cleanup_(globfree) glob_t parts = {0};
+    _cleanup_(globfree) glob_t parts = {};
     char original[NAME_MAX + 1];
     const struct hook_scripts commands = config_user_commands(c);
     struct stat st;
@@ -152,7 +152,7 @@ static void lint_hook(const struct config *c, enum script_option hook, struct ho
 static void lint_exit_code(const char *command, struct hook_lint *lint)
 {
     struct wordlist_cursor first = {.rest = command};
-    struct problem problem = {0};
+    struct problem problem = {};
 
     if (wordlist_next(&first) && !strstr(command, "exit") &&
         wordlist_has("[ curl kill killall nc pgrep pidof pkill ps ss test true wget", basename(first.word)) &&
@@ -167,7 +167,7 @@ static void lint_exit_code(const char *command, struct hook_lint *lint)
 static void lint_pid_directory(const struct hook_scripts *s, struct hook_lint *lint)
 {
     const char *directory = FORMAT(PATH_MAX, "%.*s", (int)(basename(s->pid_file) - s->pid_file), s->pid_file);
-    struct problem problem = {0};
+    struct problem problem = {};
 
     if (s->run_as[0] && strcmp(s->run_as, "root") != 0 && !strstr(s->promote_command, "sudo") &&
         wordlist_has("/run/ /var/run/", directory) &&
@@ -288,7 +288,7 @@ static void find_unsafe(const struct config *c, struct problem *ret)
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS && !ret->reason[0]; hook++) {
         shell_line_parse(scripts_value(&commands, hook), &line);
         if (others_can_change_any(&line, reason) &&
-            !scripts_command_is_unsafe(&c->scripts, hook, &(struct problem){0}))
+            !scripts_command_is_unsafe(&c->scripts, hook, &(struct problem){}))
             explain_unsafe(scripts_name(&commands, hook), reason, ret);
     }
 }
@@ -332,7 +332,7 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
     const struct hook_scripts commands = config_user_commands(c);
     struct escape_check escape = {commands.is_command ? "controller_command" : "promote", &ret->escape,
                                   c->controller_unit[0] != '\0'};
-    struct problem problem = {0};
+    struct problem problem = {};
 
     *ret =
         (struct hook_lint){.only_warns = commands.is_command && !scripts_find_problem(&c->scripts, &problem)};
@@ -400,7 +400,7 @@ static void verify_path(struct hook_check *check, const char *path)
 {
     char original[NAME_MAX + 1];
     struct stat st;
-    glob_t parts = {0};
+    glob_t parts = {};
 
     if (stat(path, &st) < 0)
         return;

@@ -15,7 +15,7 @@ static void keep_first_line(void *userdata, const char *line)
 
 struct hook_probe hook_probe_run(const struct config *c, const char *role)
 {
-    struct hook_probe probe = {0};
+    struct hook_probe probe = {};
     char launcher[CONFIG_PATH_MAX + 32], line[HOOK_PROBE_TEXT_SIZE] = "";
     struct hook_facts hook_facts = config_hook_facts(c);
     struct hook_spec spec = {.kind = HOOK_CHECK,

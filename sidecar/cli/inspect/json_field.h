@@ -2,7 +2,6 @@
 /* The fields of a JSON object, which may be NULL. A missing field is "", 0 or false. Texts are not sanitised.
  */
 #include <jansson.h>
-#include <stdbool.h>
 
 static inline const char *json_field_text(const json_t *object, const char *key)
 {

@@ -80,7 +80,7 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
 {
     struct blocking_error error;
 
-    *summary = (struct lease_summary){0};
+    *summary = (struct lease_summary){};
     memset(files, 0, sizeof *files);
     if (row->syncs || c->sync.count > 0)
         lease_facts_read_sync(db, c, files);

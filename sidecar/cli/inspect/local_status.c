@@ -124,7 +124,7 @@ struct local_status local_status_fresh(const struct config *config)
 {
     const struct local_status status = local_status_running(config);
 
-    return status.fresh ? status : (struct local_status){0};
+    return status.fresh ? status : (struct local_status){};
 }
 
 /* ---------------------------------------------------------------- the file itself */
@@ -180,7 +180,7 @@ json_t *local_status_read(const struct config *c, struct local_status *ret)
     bool has_time = stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0;
     json_auto_t *json = NULL;
 
-    *ret = (struct local_status){0};
+    *ret = (struct local_status){};
     if (load(c, &json) < 0 || (kill((pid_t)json_field_int(json, "pid"), 0) < 0 && errno != EPERM))
         return NULL;
     long long age_s = (long long)time(NULL) - json_field_int(json, "written");

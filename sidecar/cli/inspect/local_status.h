@@ -5,7 +5,6 @@
  * `status` prints it as it is.
  */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "config/config.h"
 #include "report/view.h"

@@ -180,7 +180,7 @@ static bool follows_sidecar(const struct config *c, const char *sidecar, const s
  */
 static int find_obstacle(struct manager *m, const struct config *c, const char *sidecar, struct proxy *p)
 {
-    _cleanup_(unit_info_deinit) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {};
     char queue[QUEUE_SIZE];
 
     strcpy(queue, p->unit);
@@ -204,8 +204,8 @@ static int find_obstacle(struct manager *m, const struct config *c, const char *
 static void add_proxy(const struct config *c, const char *unit, struct proxies *all)
 {
     _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
-    _cleanup_(unit_info_deinit) struct unit_info sidecar = {0};
-    struct proxy p = {0};
+    _cleanup_(unit_info_deinit) struct unit_info sidecar = {};
+    struct proxy p = {};
 
     if (wordlist_has(DATABASE_UNITS, unit) || all->count == ARRAY_SIZE(all->list))
         return;

@@ -122,7 +122,7 @@ static bool starts_at_boot(const struct unit_info *u)
 
 static void examine(const char *name, void *userdata)
 {
-    _cleanup_(unit_info_deinit) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {};
     struct search *s = userdata;
     struct candidate program;
 
@@ -145,7 +145,7 @@ static void examine(const char *name, void *userdata)
 
 void rival_units_find(const struct config *c, struct rival_units *ret)
 {
-    *ret = (struct rival_units){0};
+    *ret = (struct rival_units){};
     if (!config_driver(c)->finds_copies || c->controller_untracked)
         return;
     struct search s = {c, config_user_commands(c), identity_load_known(c->run_dir, ""),

@@ -170,7 +170,7 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
 {
     char text[CONFIG_PATH_MAX + 8];
     struct blocking_config k = make_login(o, c, o->timeout_ns);
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     if (o->socket)
         snprintf(text, sizeof text, "unix:%s", o->socket);

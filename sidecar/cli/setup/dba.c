@@ -22,7 +22,7 @@ bool dba_has_prepared(const struct cli_options *o)
 static int verify_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
 {
     struct schema_inventory schema;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     struct lease_row row;
     bool found = false;
 
@@ -132,7 +132,7 @@ void dba_narrow_script(const struct cli_options *o, const struct config *c, stru
 {
     static struct config other;
     static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     if (o->change_password || o->accept_cluster || (c->file[0] && narrow_by(o, c, plan)) ||
         fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0)

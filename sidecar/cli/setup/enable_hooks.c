@@ -284,7 +284,7 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
 {
     const struct hook_scripts *s = &h->config->scripts;
     struct pid_file *f = &h->pid_file;
-    struct problem problem = {0};
+    struct problem problem = {};
 
     *f = pid_file_probe(s->pid_file, s->run_as, h->config->run_dir, identity);
     /*
@@ -356,7 +356,7 @@ static int verify_new_lease(const struct enable_hooks *h, const struct membershi
 
 int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
     const struct config *c = h->config;
 
     if (h->service->running)
@@ -610,7 +610,7 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
 static bool will_not_start(const struct enable_hooks *h, const struct rows_member *self, uint64_t waited_ns)
 {
     const struct local_status status = local_status_fresh(h->config);
-    struct conditions all = {0};
+    struct conditions all = {};
 
     if (self && self->detail.start.epoch > h->last_start_epoch)
         return false;
@@ -648,7 +648,7 @@ static int await_first_start(void *context)
     bool is_stuck = r == CLI_OK && restart_is_stuck(c);
 
     for (bool has_time = !wait_is_over(&wait); r == CLI_OK && has_time; has_time = wait_again(&wait)) {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
 
         blocking_set_timeout(db, READ_TIMEOUT_NS);
         r = session_read_members(db, false, c->name, &members.list, &members.count);

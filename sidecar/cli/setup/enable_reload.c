@@ -210,7 +210,7 @@ static bool needs_setup(const struct config *c, const struct config_errors *erro
 static bool record_refusal(const struct config *c, const struct config_changes *changes)
 {
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
-    struct config_refusal refusal = {0};
+    struct config_refusal refusal = {};
 
     strcpy(refusal.options, changes->need_setup);
     for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++)

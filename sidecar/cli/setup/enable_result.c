@@ -51,7 +51,7 @@ static void print_role(const struct local_status *status, const struct config *c
 
 static bool has_other_leases(void)
 {
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     return fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0 || found.gl_pathc > 1;
 }

@@ -215,7 +215,7 @@ static int verify_attributes(struct enable_sync *s, const struct manifest *scann
 static int refuse_unmounted(const char *path)
 {
     _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
-    _cleanup_(unit_info_deinit) struct unit_info unit = {0};
+    _cleanup_(unit_info_deinit) struct unit_info unit = {};
     char names[UNIT_MOUNTS_SIZE];
 
     WORDLIST_FOREACH (name, sandbox_list_mounts(path, names)) {
@@ -327,7 +327,7 @@ static unsigned mount_flag(const struct enable_sync *s)
 static int verify_paths(struct enable_sync *s)
 {
     const struct config_list *given = paths_to_seed(s);
-    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {};
     struct problem problem;
     struct stat st;
     enum sync_result r = files_scan(
@@ -365,7 +365,7 @@ static int verify_adoption(struct enable_sync *s)
 {
     struct files *f = &s->files;
     struct sync_seed seed = s->seed;
-    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {};
     struct problem problem;
     int r = files_require_whole(f) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
 

@@ -69,7 +69,7 @@ static bool holder_manages(const struct membership_rows *members, const struct a
 static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *db,
                             const struct interface *interface, const struct address *address, bool is_new)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
     char holder_mac[NEIGHBOUR_MAC_TEXT_SIZE] = "", mac[NEIGHBOUR_MAC_TEXT_SIZE];
     bool other_holds = membership_other_holds(s->lease, s->config);
     int code = other_holds ? session_read_members(db, false, s->config->name, &members.list, &members.count)
@@ -81,7 +81,7 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *
                                              strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
     bool holder_unknown = holder_may_answer && !find_holder_mac(s, &members, interface, holder_mac);
     int r = neighbour_probe(interface, address, PROBE_NS, holder_mac, mac);
-    struct problem problem = {0};
+    struct problem problem = {};
 
     if (r > 0 && !holder_unknown) {
         floating_ip_explain_conflict(address, mac, &problem);
@@ -104,7 +104,7 @@ const char *floating_ip_setup_find_other_lease(const struct config *c, const str
 {
     static struct config other;
     static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
@@ -179,7 +179,7 @@ static bool sidecar_has_them(const struct floating_ip_setup *s)
 int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, bool is_new)
 {
     const struct floating_ip_list ips = config_floating_ips(&s->config->floating_ip);
-    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    _cleanup_(interfaces_deinit) struct interfaces host = {};
 
     if (ips.count == 0)
         return CLI_OK;
@@ -189,7 +189,7 @@ int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, b
         return output_fail(CLI_FAILED, "this host's addresses cannot be read: %s", strerror(-r));
     r = refuse_if_of_other_lease(s->config, &ips) ?: refuse_stray_neighbour(s->config, &ips, &host);
     for (const struct floating_ip *ip = ips.list; r == CLI_OK && ip < ips.list + ips.count; ip++) {
-        struct problem problem = {0};
+        struct problem problem = {};
         const struct interface *interface = floating_ip_choose_interface(ip, &ips, &host, &problem);
         const struct interface_address *found = interfaces_find_address(&host, &ip->address);
         bool foreign = found && !owned_has(s->config->run_dir, &ip->address);
@@ -307,11 +307,11 @@ int floating_ip_setup_make_permanent(void *config)
 {
     const struct config *c = config;
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
-    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    _cleanup_(interfaces_deinit) struct interfaces host = {};
 
     interfaces_read(&host);
     for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++) {
-        struct problem problem = {0};
+        struct problem problem = {};
         const struct interface_address place = {floating_ip_choose_interface(ip, &ips, &host, &problem),
                                                 ip->address, ip->bits};
         const struct interface_address *found = interfaces_find_address(&host, &ip->address);

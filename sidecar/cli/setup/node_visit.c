@@ -64,7 +64,7 @@ struct visitor {
 /* False: no member of the cluster was seen there. */
 static bool visit_endpoint(struct visitor *v, const char *endpoint)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     _cleanup_(blocking_closep) struct blocking *db =
         v->as_sidecar ? session_try_login(v->config, endpoint, LIMIT_NS, &error) : NULL;
 

@@ -40,7 +40,7 @@ void plan_deinit(struct plan *plan)
     for (size_t i = 0; i < plan->count; i++)
         step_deinit(&plan->steps[i]);
     free(plan->steps);
-    *plan = (struct plan){0};
+    *plan = (struct plan){};
 }
 
 /* Takes ownership of the strings in @step. @complete: all of them could be allocated. */
@@ -65,7 +65,7 @@ static char *join_words(const char *first, const char *second)
     return second && asprintf(&text, "%s %s", first, second) >= 0 ? text : NULL;
 }
 
-__attribute__((format(printf, 1, 0))) static char *format_line(const char *format, va_list arguments)
+[[gnu::format(printf, 1, 0)]] static char *format_line(const char *format, va_list arguments)
 {
     char *line;
 

@@ -6,7 +6,6 @@
  * On a terminal, a real run prints only its progress, so that the result is easy to find.
  */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "cli/cli.h"
@@ -31,8 +30,8 @@ struct plan {
 
 void plan_deinit(struct plan *plan);
 
-__attribute__((format(printf, 4, 5))) void plan_call(struct plan *plan, plan_fn fn, void *context,
-                                                     const char *format, ...);
+[[gnu::format(printf, 4, 5)]] void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format,
+                                             ...);
 
 /* What a terminal shows for the step that was added last: "starting the sidecar". @text must be a literal. */
 void plan_set_progress(struct plan *plan, const char *text);

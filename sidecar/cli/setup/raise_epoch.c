@@ -21,7 +21,7 @@
 /* @ret stays NULL if the schema lacks what @sql names, or hides it from this account. */
 static int query_if_present(struct blocking *db, bool causal, const char *sql, struct table **ret)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = blocking_query(db, causal, sql, ret, &error);
 
     if (r == BLOCKING_OK || (r == BLOCKING_FAILED && answer_absent(error.error)))
@@ -41,7 +41,7 @@ static int write_with_retries(struct blocking *db, const char *sql, struct block
 
 static int write_if_present(struct blocking *db, const char *sql)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = write_with_retries(db, sql, &error);
 
     if (r == BLOCKING_OK ||
@@ -145,7 +145,7 @@ int raise_epoch_prepare(struct blocking *db, const struct config *c, bool told)
 static int raise_epoch(struct blocking *db, const char *lease, const char *cause)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     blocking_set_timeout(db, max_u64(RAISE_LIMIT_NS, blocking_time_left_ns(db)));
     int r = write_with_retries(db, FORMAT(256, RESTORE_RAISE_SQL, lease), &error);
@@ -203,7 +203,7 @@ struct restored_row {
 static int read_row(struct blocking *db, const char *lease, bool told, struct restored_row *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char sql[sizeof RESTORE_LEASE_SQL + LEASE_NAME_MAX];
 
     snprintf(sql, sizeof sql, RESTORE_LEASE_SQL, lease);
@@ -228,7 +228,7 @@ static void wait_for_renewal(struct blocking *db, const struct config *c)
 
 static int raise_unmarked(struct blocking *db, const struct config *c, bool told)
 {
-    struct restored_row row = {0}, later = {0};
+    struct restored_row row = {}, later = {};
     int r = read_row(db, c->name, told, &row);
 
     if (r != CLI_OK || !row.found || !(told || row.looks_restored))

@@ -67,7 +67,7 @@ static int stop(const struct cli_options *o, struct blocking *db, const char *si
 int replica_stop_at_sign(const struct cli_options *o, const struct config *c, struct blocking *admin)
 {
     char account[REPLICAS_ACCOUNT_SIZE] = "";
-    struct signs signs = {0};
+    struct signs signs = {};
 
     if (o->replicas_ready)
         return CLI_OK;

@@ -156,7 +156,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char password[ENDPOINT_PASSWORD_MAX + 1];
-    struct setup_logins logins = {0};
+    struct setup_logins logins = {};
 
     if (rows_name_ok(user)) /* else init reports the error */
         t = blocking_query_or_null(db, blocking_dialect(db)->accounts->hosts, user);

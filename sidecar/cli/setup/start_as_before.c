@@ -34,7 +34,7 @@ static int refuse(const char *reason, const char *remedy)
 int start_as_before_verify(const struct cli_options *o, const struct config *c, const struct service *service)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct problem problem = {0};
+    struct problem problem = {};
     struct membership lease;
 
     if (!config_driver(c)->wraps_scripts)
@@ -54,7 +54,7 @@ int start_as_before_verify(const struct cli_options *o, const struct config *c, 
     if (lease.held || o->dry_run)
         return CLI_OK;
     /* R4: watch the free row first. If another member takes it meanwhile, the retirement will fail. */
-    return membership_watch_free_row(db, o, c, &(struct lease_version){0}) == LIVENESS_UNKNOWN
+    return membership_watch_free_row(db, o, c, &(struct lease_version){}) == LIVENESS_UNKNOWN
                ? refuse("it is unknown whether another member leads", "repeat this command")
                : CLI_OK;
 }
@@ -80,8 +80,8 @@ static bool detach(const char *lease)
 }
 
 /* @old may be NULL. Its directory and its environment apply only after the change of user. */
-static _Noreturn void exec_start(const struct config *c, const struct user *user,
-                                 const struct start_context *old)
+[[noreturn]] static void exec_start(const struct config *c, const struct user *user,
+                                    const struct start_context *old)
 {
     bool has_environment = old && old->has_environment;
 

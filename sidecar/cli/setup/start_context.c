@@ -146,7 +146,7 @@ static bool variable_differs(const char *name, const char *value, const struct u
 
 static bool compare_environment(const struct start_context *x, const struct config *c, FILE *out)
 {
-    struct user user = {0};
+    struct user user = {};
     unsigned count = 0;
 
     if (c->scripts.run_as[0])

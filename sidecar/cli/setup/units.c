@@ -137,7 +137,7 @@ const struct unit_info *units_find_in_configs(const struct units *units, const c
 {
     static struct config c;
     static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
@@ -278,7 +278,7 @@ static int refuse_unloaded(const struct unit_info *u)
 
 int units_verify_tracked(const struct cli_options *o, const struct config *c, bool is_first_host)
 {
-    _cleanup_(units_deinit) struct units units = {0};
+    _cleanup_(units_deinit) struct units units = {};
 
     if (!c->track_unit[0])
         return CLI_OK;

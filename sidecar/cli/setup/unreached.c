@@ -74,7 +74,7 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
 static struct listening read_listening(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct listening server = {0};
+    struct listening server = {};
 
     blocking_set_timeout(db, max_u64(blocking_time_left_ns(db), READ_LIMIT_NS));
     if (session_query(db, "warning: cannot read where the server listens", &t, NODE_LISTENING_SQL) != CLI_OK)

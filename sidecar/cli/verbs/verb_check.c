@@ -253,7 +253,7 @@ static void check_files(const struct cli_options *o, const struct config *c, str
  */
 static void check_floating_ips(const struct config *c, struct findings *f)
 {
-    struct view_floating_ips reported = {0};
+    struct view_floating_ips reported = {};
     struct problem problem;
 
     if (c->floating_ip.count > 0)

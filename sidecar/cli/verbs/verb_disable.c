@@ -85,7 +85,7 @@ static int decide(struct disable *d, bool *ret_look_again)
                      session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
                      membership_read(db, &d->config, &f->lease) == CLI_OK;
     if (!f->db_answered)
-        f->lease = (struct membership){0};
+        f->lease = (struct membership){};
     d->self_unelectable =
         d->self_unelectable || (f->lease.self_unelectable && d->service.running && !f->leads);
     f->lease.self_unelectable =
@@ -162,7 +162,7 @@ static int replan_if_last(void *context)
 static int replan_if_stopped(void *context)
 {
     const struct disable *d = context;
-    _cleanup_(units_deinit) struct units now = {0};
+    _cleanup_(units_deinit) struct units now = {};
     int r = units_read(d->options, d->config.controller_unit, &now);
 
     return r == CLI_OK && units_all_running(&d->units) && !units_all_running(&now) ? PLAN_AGAIN : r;

@@ -315,7 +315,7 @@ static void read_downtimes(struct job *j)
 static void run(struct job *j)
 {
     struct drill *d = &j->drill;
-    struct drill_progress progress = {0};
+    struct drill_progress progress = {};
 
     catch_signals();
     while (!d->ended) {

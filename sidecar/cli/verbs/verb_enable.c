@@ -533,7 +533,7 @@ static bool other_member_holds(const struct enable *e)
 /* @units: as they were before the plan. */
 static void warn_about_two_controllers(const struct enable *e, const struct units *units)
 {
-    _cleanup_(units_deinit) struct units now = {0};
+    _cleanup_(units_deinit) struct units now = {};
     char role[ROWS_WORD_MAX + 1];
 
     enable_hooks_warn_about_two(&e->hooks);

@@ -48,7 +48,7 @@ static int export_snapshot(struct files_job *job)
 {
     struct files *f = &job->files;
     const struct chunk_source source = store_source(&f->store);
-    _cleanup_(manifest_deinit) struct manifest manifest = {0};
+    _cleanup_(manifest_deinit) struct manifest manifest = {};
     struct sync_snapshot snapshot;
     struct problem problem;
     char size[FORMAT_BYTES_SIZE], directory[PATH_MAX];
@@ -144,7 +144,7 @@ static void warn_of_replaced_files(const struct files *f, const struct manifest 
 static int verify_seed(struct files *f, struct membership *ret_lease, bool sidecar_runs)
 {
     const struct config *c = f->config;
-    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {};
     struct problem problem;
     int r = files_read(f);
 
@@ -258,7 +258,7 @@ static int turn_off(struct files_job *job)
     const struct cli_options *o = job->files.options;
     const struct config *c = job->files.config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     uint64_t changed = 0;
 
     if (!o->reason || !o->reason[0])
@@ -365,7 +365,7 @@ int verb_files(const struct cli_options *o)
     static struct files_job job;
     const struct files_action *action = NULL;
 
-    job = (struct files_job){0};
+    job = (struct files_job){};
     int r = parse_action(o, &job, &action);
 
     if (r == CLI_OK)

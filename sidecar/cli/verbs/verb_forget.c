@@ -16,7 +16,7 @@ int verb_forget(const struct cli_options *o)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     if (!o->member)
         return output_verb_fail(CLI_USAGE, "forget", "give --member NAME: {list} shows them");

@@ -70,7 +70,7 @@ static int print_handovers_json(const struct table *t, size_t rows)
 static int print_handovers(const struct cli_options *o, struct blocking *db, const char *lease)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int limit = o->since_ns ? SINCE_ROWS : DEFAULT_ROWS;
     const char *since = o->since_ns ? FORMAT(128, HANDOVERS_SINCE_SQL, o->since_ns / LEASE_NS_PER_S) : "";
     int r = blocking_query(db, false, FORMAT(1024, HANDOVERS_SQL, lease, since, limit + 1), &t, &error);
@@ -314,7 +314,7 @@ static int print_events(const struct cli_options *o, struct blocking *db, const 
 int verb_history(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     char text[FRESHNESS_TEXT_SIZE];
     int r = session_load_config(o, false, &config);
 

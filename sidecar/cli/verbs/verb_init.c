@@ -364,7 +364,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     json_auto_t *repairs = o->json ? json_array() : NULL;
     char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE],
         step[SCHEMA_STEP_SIZE] = "", note[NOTE_SIZE] = "";
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     plan->on_change = print_repair;
     plan->context = repairs;
@@ -392,7 +392,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
 static int print_sql(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
     const char *name = o->dialect ?: dialect_of(c->experimental_pxc ? SERVER_PXC : SERVER_MARIADB)->name;
-    const struct blocking_error error = {0};
+    const struct blocking_error error = {};
 
     for (enum server server = 0; server < SERVER_KINDS; server++) {
         if (strcmp(name, dialect_of(server)->name) != 0)
@@ -465,7 +465,7 @@ static int preview(const struct cli_options *o, const struct config *c, const st
                    struct blocking *db)
 {
     bool writes_routines = false;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     char step[SCHEMA_STEP_SIZE];
     int r = raise_epoch_require_ended_load(db, o->restored);
 

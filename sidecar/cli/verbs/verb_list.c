@@ -14,7 +14,7 @@
 static int print_list(const struct cli_options *o, const struct config *config)
 {
     static struct lease_rows_report report;
-    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     _cleanup_(table_freep) struct table *alarms = NULL;
     int r = lease_rows_read(o, config, &rows);
 

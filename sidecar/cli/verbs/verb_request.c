@@ -48,7 +48,7 @@ static bool repair_needed(struct blocking *db, const char *lease)
 static int read_damaged_as_held(struct blocking *db, const char *lease, struct lease_row *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = query_damaged_row(db, lease, &t, &error);
 
     /* For a missing view, an account without privileges gets "access denied" instead of "no such table". */
@@ -74,7 +74,7 @@ static int read_damaged_as_held(struct blocking *db, const char *lease, struct l
 static int read_lease_leniently(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
                                 bool *ret_malformed)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     bool found = false;
     int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
@@ -220,7 +220,7 @@ static int verify_move_from_here(struct blocking *db, const struct config *c, st
 static int send_request(struct blocking *db, struct blocking_request_args *request,
                         const struct config *config, const struct cli_options *o, uint64_t *ret_request)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     struct lease_row row;
     int r = read_and_verify_lease(db, request, &config->timing, &row);
 

@@ -176,7 +176,7 @@ static int print_config(const struct cli_options *o)
  * daemon_run() leaves hanging threads behind (the file poller, a delivery queue, a reload). Skip the exit
  * handlers: they would shut down libraries that those threads may still use.
  */
-static _Noreturn void exit_now(int code)
+[[noreturn]] static void exit_now(int code)
 {
     worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
     fflush(NULL);

@@ -53,7 +53,7 @@ static int ask_sidecar(const struct config *c)
 {
     static struct view view;
     const char *path = FSIO_PATH(c->run_dir, RUN_LEADS);
-    struct leader_times times = {0};
+    struct leader_times times = {};
     /*
      * If status.json says "leader", a missing leader file is an error. With a silent "no" on the leader, a
      * job that depends on this answer would run on no host.
@@ -103,7 +103,7 @@ static const char *text_or(const json_t *o, const char *key, const char *fallbac
 }
 
 /* Prints one line, unless its text is empty. Sanitises the text before it reaches a terminal. */
-__attribute__((format(printf, 2, 3))) static void print_line(const char *title, const char *format, ...)
+[[gnu::format(printf, 2, 3)]] static void print_line(const char *title, const char *format, ...)
 {
     char text[STATUS_TEXT_MAX];
     va_list arguments;
@@ -401,7 +401,7 @@ static int show_member_status(const struct cli_options *o, const char *member, c
 static int show_database_status(const struct cli_options *o, const struct config *c)
 {
     static struct lease_rows_report report;
-    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     int r = lease_rows_read(o, c, &rows);
 
     if (r == CLI_OK)

@@ -53,7 +53,7 @@ static int print_refusal(const struct block_job *job, int r, const struct blocki
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
 static int call_procedure(struct block_job *job, const char *reason)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     uint64_t changed = 0;
     int r = session_open_and_read_lease(job->options, job->config, true, false, &job->latest.db,
                                         &job->latest.row);
@@ -403,7 +403,7 @@ static int start_with_hold(struct block_job *job, struct config *config)
                                 .db = &job->latest.db,
                                 .until_ns = job->until_ns - o->timeout_ns / 10, /* for a last read */
                                 .action = &action_specs[ACTION_HOLD]};
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     int r = session_open_and_read_lease(o, config, true, false, &job->latest.db, &job->latest.row);
 
     if (r != CLI_OK)

@@ -245,7 +245,7 @@ bool device_feed(int fd, uint32_t timeout_s)
 /* Some drivers do not show their shortest time-out in sysfs. Find it now, not when the lease ends. */
 static enum device_state find_min_timeout(int fd, uint32_t limit_s, struct feed_device *times)
 {
-    struct watchdog_info info = {0};
+    struct watchdog_info info = {};
 
     if (ioctl(fd, WDIOC_GETSUPPORT, &info) < 0 || !(info.options & WDIOF_MAGICCLOSE))
         return DEVICE_NO_MAGIC_CLOSE;

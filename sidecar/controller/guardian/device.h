@@ -10,7 +10,6 @@
  *
  * The functions wait only for the device.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/guardian/feed.h"

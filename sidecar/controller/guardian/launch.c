@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <libgen.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +32,7 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-static _Noreturn void die(int code, const char *what, const char *detail)
+[[noreturn]] static void die(int code, const char *what, const char *detail)
 {
     fprintf(stderr, "galera-lease-launch: %s %s: %s\n", what, detail, strerror(errno));
     exit(code);
@@ -69,7 +68,7 @@ static void join_cgroup(const char *dir, bool starts_controller)
  */
 static void reset_signals(void)
 {
-    const uint64_t default_action[16] = {0};
+    const uint64_t default_action[16] = {};
     sigset_t none;
 
     for (int s = 1; s < NSIG; s++)
@@ -84,7 +83,7 @@ static void reset_signals(void)
  */
 static void await_watchdog(const struct page *page)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
     unsigned state = DEVICE_UNTRIED;
     bool current = false;
 

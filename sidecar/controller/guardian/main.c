@@ -157,7 +157,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                              .budget_ns = budget_ns};
     uint64_t began_ns = clocks_boot_ns();
 
-    g->last_hook = (struct page_hook){0};
+    g->last_hook = (struct page_hook){};
     enum hook_outcome outcome = hook_run_blocking_into(&g->hook, &spec, &facts, on_line, g);
 
     g->last_hook.outcome = outcome;
@@ -409,7 +409,7 @@ static void wait_for_event(struct guardian *g, uint64_t until_due_ns)
                            {.fd = g->parent_dead ? -1 : g->parent_fd, .events = POLLIN},
                            {.fd = g->signal_fd, .events = POLLIN},
                            {.fd = g->timer_fd, .events = POLLIN}};
-    struct itimerspec at = {0};
+    struct itimerspec at = {};
     eventfd_t count;
 
     if (until_due_ns != UINT64_MAX)
@@ -543,7 +543,7 @@ static int run_orphan(int argc, char *argv[])
 
 int main(int argc, char *argv[])
 {
-    struct guardian g = {0};
+    struct guardian g = {};
 
     log_set_nonblocking();
     if ((argc == 3 || argc == 5) && strcmp(argv[1], "--orphan") == 0)

@@ -280,7 +280,7 @@ static bool register_supervisor(struct page *page, uint64_t supervisor)
 
 bool page_request_start(struct page *page, pid_t supervisor, uint64_t epoch)
 {
-    struct page_clock clock = {0};
+    struct page_clock clock = {};
     uint64_t pidref = pidref_from_pid(supervisor);
 
     /*

@@ -24,7 +24,6 @@
  * Thread: any; processes: the sidecar and one guardian. The HTTP process only reads. No function blocks.
  */
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -110,7 +109,7 @@ static void close_others(const struct outer *o)
     close_range((unsigned)last + 1, ~0U, 0);
 }
 
-static _Noreturn void run_outer(struct outer *o)
+[[noreturn]] static void run_outer(struct outer *o)
 {
     close_others(o);
     pin_in_memory();
@@ -220,13 +219,13 @@ static void forward_output(struct supervisor *s, size_t limit)
     }
 }
 
-static _Noreturn void record_stop_and_exit(struct supervisor *s)
+[[noreturn]] static void record_stop_and_exit(struct supervisor *s)
 {
     tree_record_stopped(s->record_fd);
     _exit(0);
 }
 
-static _Noreturn void kill_tree_and_exit(struct supervisor *s)
+[[noreturn]] static void kill_tree_and_exit(struct supervisor *s)
 {
     tree_kill_descendants();
     record_stop_and_exit(s);
@@ -296,7 +295,7 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
 static bool reap_children(struct supervisor *s)
 {
     int last = -1; /* the status of the last child that is not the hook */
-    siginfo_t si = {0};
+    siginfo_t si = {};
 
     while (waitid(P_ALL, 0, &si, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0) {
         if (si.si_pid == 0)
@@ -344,7 +343,7 @@ static void report_hook_exit(struct supervisor *s, bool has_children)
     kill(s->outer, HOOK_ENDED_SIGNAL);
 }
 
-static _Noreturn void run_supervisor(struct supervisor *s)
+[[noreturn]] static void run_supervisor(struct supervisor *s)
 {
     pin_in_memory();
     fcntl(STDOUT_FILENO, F_SETFL, fcntl(STDOUT_FILENO, F_GETFL) | O_NONBLOCK);

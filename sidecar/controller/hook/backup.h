@@ -3,7 +3,6 @@
  * Copies that editors, patch, packagers and file managers leave beside a file. Every file in a hook directory
  * is run, so a copy there would be one more hook: a second controller.
  */
-#include <stdbool.h>
 
 /*
  * Is @name the name of a copy, or of a copy of a copy ("hook.bak~")? @ret_original gets the original's name,

@@ -29,7 +29,6 @@
  * hook_run.child.out_fd is readable, and at hook_deadline_ns(). hook_run_blocking() waits for the end.
  * Times are CLOCK_BOOTTIME.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/hook/output.h"

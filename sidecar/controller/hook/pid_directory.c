@@ -86,7 +86,7 @@ static int find_owner(const struct hook_scripts *s, const char *state_dir, const
 bool pid_directory_provide(const struct hook_scripts *s, const char *state_dir, bool start)
 {
     const char *directory = PID_FILE_DIRECTORY(s->pid_file);
-    struct user user = {0};
+    struct user user = {};
     struct stat st;
 
     if (!is_directly_in_run(directory) || geteuid() != 0)

@@ -4,7 +4,6 @@
  * runs nothing, and expands no variable. Relative paths are resolved from "/", or from the line's last cd.
  * Can block on a file system.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "util/shell_token.h"

@@ -23,7 +23,7 @@ static bool has_trusted_owner(const struct stat *st)
 }
 
 /* Writes the reason. Returns HOOK_VERDICT_REFUSED. */
-__attribute__((format(printf, 3, 4))) static int refuse(char *reason, unsigned size, const char *format, ...)
+[[gnu::format(printf, 3, 4)]] static int refuse(char *reason, unsigned size, const char *format, ...)
 {
     va_list args;
 

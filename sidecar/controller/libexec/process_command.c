@@ -98,7 +98,7 @@ struct start {
  * The recycler is a new run of this program, so that it has the command's tags. It gets the line in a
  * variable, so that a pkill -f for the command spares it.
  */
-static _Noreturn void exec_command(void *userdata)
+[[noreturn]] static void exec_command(void *userdata)
 {
     const struct start *s = userdata;
 
@@ -117,7 +117,7 @@ static _Noreturn void exec_command(void *userdata)
 static int open_log(const struct command *c, const char *log)
 {
     int part = tree_find_part(c->run_dir, getpid());
-    struct tree tree = {0};
+    struct tree tree = {};
 
     if (strcmp(log, FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG)) != 0)
         return open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);

@@ -16,7 +16,7 @@ int process_hook_start(const struct command *command, const char *log, void (*ru
 #define PROCESS_HOOK_LINE_VARIABLE "GALERA_LEASE_LINE"
 
 /* Runs the shell command @line as @user, in this process. */
-_Noreturn void process_hook_exec(const struct command *command, const char *line, const char *user);
+[[noreturn]] void process_hook_exec(const struct command *command, const char *line, const char *user);
 
 /* Runs @line again and again, until it fails or we get SIGTERM. Returns the exit code. */
 int process_hook_recycle(const struct command *command, const char *line, const char *user);

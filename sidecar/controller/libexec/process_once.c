@@ -48,7 +48,7 @@ static char **load_words(const struct once_order *order)
     return NULL;
 }
 
-static _Noreturn void exec_order(const struct once_order *order, pid_t runner)
+[[noreturn]] static void exec_order(const struct once_order *order, pid_t runner)
 {
     char **arguments = load_words(order);
     sigset_t none;
@@ -95,10 +95,10 @@ static bool take_signals(int fd)
     return found;
 }
 
-static _Noreturn void run(void *userdata)
+[[noreturn]] static void run(void *userdata)
 {
     struct runner *r = userdata;
-    struct once_result result = {0};
+    struct once_result result = {};
     sigset_t all;
 
     sigfillset(&all);

@@ -50,7 +50,7 @@ static int end_alike(int status)
 
     if (WIFEXITED(status))
         return WEXITSTATUS(status);
-    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    setrlimit(RLIMIT_CORE, &(struct rlimit){});
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     raise(WTERMSIG(status));
@@ -59,7 +59,7 @@ static int end_alike(int status)
 
 int process_hook_recycle(const struct command *c, const char *line, const char *user)
 {
-    struct recycler r = {0};
+    struct recycler r = {};
     sigset_t before;
     int status = 0;
 

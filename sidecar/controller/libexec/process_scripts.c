@@ -39,7 +39,7 @@
 #define LEFTOVERS_MS  200 /* workers often end just after their main process */
 #define FOLLOW_MAX_NS (50 * NS_PER_MS)
 
-#define notice(format, ...) printf(SCRIPTS_NOTICE format "\n", ##__VA_ARGS__)
+#define notice(format, ...) printf(SCRIPTS_NOTICE format "\n" __VA_OPT__(, ) __VA_ARGS__)
 
 struct scripts {
     const struct command *command;
@@ -97,7 +97,7 @@ static int run(const struct scripts *s, enum script_option command)
 {
     const char *line = scripts_value(s->options, command);
     bool is_one_program = line[0] == '/' && !strpbrk(line, ";&|");
-    struct problem problem = {0};
+    struct problem problem = {};
     pid_t pid = fork_as_user(s, command == SCRIPT_PROMOTE);
 
     if (pid != 0)
@@ -139,7 +139,7 @@ static void report_copy(const struct pid_file *f)
 
 static int report_unproved(const struct scripts *s, const struct pid_file *f)
 {
-    struct problem problem = {0};
+    struct problem problem = {};
 
     pid_file_explain(f, s->options->pid_file, &problem);
     notice("%s: %s", problem.reason, problem.remedy);
@@ -170,7 +170,7 @@ static void remove_if_stale(const struct scripts *s)
  */
 static void follow_copy(const struct scripts *s, const struct pid_file *f, int signal)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
 
     if (f->owner == PID_COPY && pidref_alive(f->process))
         pids_add(&pids, pidref_pid(f->process));
@@ -205,7 +205,7 @@ static pid_t find_probable_copy(const struct scripts *s)
  */
 static void record_probable_copy(const struct scripts *s, uint64_t process)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
 
     pids_add(&pids, pidref_pid(process));
     for (size_t i = 0; i < pids.count; i++)
@@ -225,7 +225,7 @@ static void record_probable_copy(const struct scripts *s, uint64_t process)
  */
 static void follow_descendants(const struct scripts *s, const struct pid_file *f)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry entry;
 
@@ -383,7 +383,7 @@ static int ask_own_check(const struct scripts *s, const struct pid_file *f)
 /* Without a pid file, the daemon is the process that the start script has left, if there is only one. */
 static void refresh_identity(const struct scripts *s, const struct pid_file *f)
 {
-    _cleanup_(pids_deinit) struct pids left = {0};
+    _cleanup_(pids_deinit) struct pids left = {};
     const char *run_dir = s->command->run_dir;
     uint64_t supervisor = command_read_start(run_dir).tree.supervisor;
 

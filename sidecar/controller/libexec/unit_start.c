@@ -20,7 +20,7 @@
 
 static bool may_start(struct unit_hook *h)
 {
-    struct problem problem = {0};
+    struct problem problem = {};
     int r = startable_find_refusal(&h->manager, &h->set, h->run_dir, &problem);
 
     if (r > 0)

@@ -62,7 +62,7 @@ static void stop_units(struct unit_hook *h, bool spare_starts)
 
     unit_set_sort_by_start_order(&h->set);
     for (int slices = 0; slices <= 1; slices++) {
-        bool stops[UNIT_SET_MAX] = {0};
+        bool stops[UNIT_SET_MAX] = {};
 
         for (size_t i = h->set.count; i-- > 0;) {
             const struct unit_info *u = &h->set.units[i];

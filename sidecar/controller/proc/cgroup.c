@@ -110,7 +110,7 @@ pid_t cgroup_fork(const char *path)
 /* A process can fork between the read and its SIGKILL, but not after. So read until no new one appears. */
 static void kill_listed(const char *path)
 {
-    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {};
     size_t killed;
 
     do {

@@ -3,7 +3,6 @@
  * Our part of the cgroup v2 tree, found through mountinfo because v2 may be mounted beside v1.
  * Paths are bounded by CGROUP_PATH_MAX. 0 or negative errno. Never blocks for longer than a file write.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define CGROUP_PATH_MAX 1024

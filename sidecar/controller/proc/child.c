@@ -36,8 +36,8 @@ static void inherit_fd(int fd, int as)
  * Runs in the child. Use only system calls: another thread may have held any lock during the fork. All
  * signals stay blocked until the launcher resets them.
  */
-static _Noreturn void exec_launcher(const struct child_request *request, const struct pipe_ends *ends,
-                                    char *const argv[])
+[[noreturn]] static void exec_launcher(const struct child_request *request, const struct pipe_ends *ends,
+                                       char *const argv[])
 {
     static const char message[] = "the launcher cannot be executed: see libexec_dir\n";
 

@@ -13,7 +13,6 @@
  * supervisor, which lives as long as any process that the executable started. If the sidecar ends before the
  * executable, all these processes are killed.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* A pidref is a process's pid and start time in one word. Unlike a pid, it is never reused. 0: no process. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/syscall.h>
 #include <sys/types.h>

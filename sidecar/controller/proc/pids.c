@@ -11,7 +11,7 @@
 void pids_deinit(struct pids *pids)
 {
     free(pids->list);
-    *pids = (struct pids){0};
+    *pids = (struct pids){};
 }
 
 bool pids_contain(const struct pids *pids, pid_t pid)

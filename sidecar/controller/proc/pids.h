@@ -1,6 +1,5 @@
 #pragma once
 /* A set of processes, read from cgroups and /proc. It is a snapshot: use it at once. Zero-initialise it. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -42,7 +42,7 @@ void priority_raise_uninherited(void)
 {
     priority_raise();
     if (raised)
-        sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &(struct sched_param){0});
+        sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &(struct sched_param){});
 }
 
 bool priority_raised(int *ret_nice)

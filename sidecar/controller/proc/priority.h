@@ -4,7 +4,6 @@
  * the supervisors, and the hooks that stop and check. All other processes, including the controller, keep the
  * sidecar's original nice value.
  */
-#include <stdbool.h>
 
 #define PRIORITY_NICE (-10)
 

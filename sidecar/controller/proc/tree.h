@@ -18,7 +18,6 @@
  */
 #include <limits.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "util/clocks.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Recognises commands whose work leaves the unit's cgroup. @commands has one command on each line. */
-#include <stdbool.h>
 
 #include "util/wordlist.h"
 

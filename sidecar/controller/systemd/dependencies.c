@@ -33,7 +33,7 @@ static void add_requirements(char list[UNIT_SET_NAMES_SIZE], const struct unit_i
 /* Has systemd stopped @u only because another unit stopped? */
 static bool stopped_with_another(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
-    _cleanup_(unit_info_deinit) struct unit_info other = {0};
+    _cleanup_(unit_info_deinit) struct unit_info other = {};
     char required[UNIT_SET_NAMES_SIZE] = "";
 
     add_requirements(required, u);
@@ -68,7 +68,7 @@ static int find_obstacle(struct manager *m, const struct unit_set *set, const ch
                          const char *names, enum dependencies_kind kind, const char *must_load,
                          char ret[UNIT_NAME_SIZE])
 {
-    _cleanup_(unit_info_deinit) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {};
     char queue[UNIT_SET_NAMES_SIZE];
 
     snprintf(queue, sizeof queue, "%s", names);

@@ -278,7 +278,7 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
 static void list_units_in(const char *directory, const char *lease, char names[UNIT_SET_NAMES_SIZE])
 {
     char unit[UNIT_NAME_SIZE];
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     fsio_glob(directory, "*.d/" DROP_IN_NAME, 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {

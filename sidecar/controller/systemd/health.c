@@ -3,7 +3,6 @@
 #include <glob.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -40,8 +39,8 @@ static bool may_be_launcher(uint64_t process)
 
 static void add_root_processes(struct pids *roots, const char *cgroup)
 {
-    _cleanup_(pids_deinit) struct pids all = {0};
-    _cleanup_(pids_deinit) struct pids children = {0};
+    _cleanup_(pids_deinit) struct pids all = {};
+    _cleanup_(pids_deinit) struct pids children = {};
 
     pids_add_cgroup(&all, cgroup);
     for (size_t i = 0; i < all.count; i++)
@@ -53,7 +52,7 @@ static void add_root_processes(struct pids *roots, const char *cgroup)
 
 static void add_pids_from_files(struct pids *named, time_t written_since)
 {
-    _cleanup_(globfree) glob_t files = {0};
+    _cleanup_(globfree) glob_t files = {};
     struct stat st;
 
     glob("/run/{,*/}*.pid", GLOB_BRACE | GLOB_NOSORT, NULL, &files);
@@ -68,8 +67,8 @@ static void add_pids_from_files(struct pids *named, time_t written_since)
  */
 static uint64_t main_process_guess(const char *cgroup)
 {
-    _cleanup_(pids_deinit) struct pids roots = {0};
-    _cleanup_(pids_deinit) struct pids named = {0};
+    _cleanup_(pids_deinit) struct pids roots = {};
+    _cleanup_(pids_deinit) struct pids named = {};
     uint64_t oldest = 0;
 
     add_root_processes(&roots, cgroup);
@@ -87,8 +86,8 @@ static uint64_t main_process_guess(const char *cgroup)
 /* After the daemon's end: does a pid file name a process that has just replaced it? */
 static bool main_process_replaced(const char *cgroup, uint64_t ended)
 {
-    _cleanup_(pids_deinit) struct pids roots = {0};
-    _cleanup_(pids_deinit) struct pids named = {0};
+    _cleanup_(pids_deinit) struct pids roots = {};
+    _cleanup_(pids_deinit) struct pids named = {};
 
     add_pids_from_files(&named, 0);
     if (pids_contain(&named, pidref_pid(ended))) /* a crash leaves the file */

@@ -49,7 +49,7 @@ static bool runs_database(const struct unit_info *u)
 static void find_database_cgroup(struct manager *m, char ret[CGROUP_PATH_MAX])
 {
     WORDLIST_FOREACH (name, "mariadb.service mysql.service mysqld.service mysql@bootstrap.service") {
-        _cleanup_(unit_info_deinit) struct unit_info database = {0};
+        _cleanup_(unit_info_deinit) struct unit_info database = {};
 
         if (unit_info_read(m, name.word, &database) == 0 && (!ret[0] || database.main_pid > 0))
             unit_info_cgroup(&database, ret);

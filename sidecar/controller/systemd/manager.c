@@ -153,7 +153,7 @@ struct manager_version manager_get_version(struct manager *m)
     const char *text;
 
     if (call(m, &c, &reply) < 0 || sd_bus_message_read(reply, "v", "s", &text) < 0)
-        return (struct manager_version){0};
+        return (struct manager_version){};
     return manager_parse_version(text);
 }
 

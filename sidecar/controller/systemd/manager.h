@@ -3,7 +3,6 @@
  * A connection to systemd. Root uses systemd's private socket, so a hanging D-Bus daemon does not matter.
  * Every call blocks until the deadline at most, and returns a negative errno on failure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct sd_bus sd_bus;
@@ -28,8 +27,7 @@ struct manager {
 void manager_close(struct manager *manager);
 
 /* Sets manager->error. Returns @r. */
-__attribute__((format(printf, 3, 4))) int manager_set_error(struct manager *manager, int r,
-                                                            const char *format, ...);
+[[gnu::format(printf, 3, 4)]] int manager_set_error(struct manager *manager, int r, const char *format, ...);
 
 /* All properties of @unit, as a{sv}. */
 int manager_get_properties(struct manager *manager, const char *unit, sd_bus_message **ret);

@@ -225,8 +225,8 @@ static bool package_is_done(struct debs *debs, const struct unit_set *set)
 
 void package_await_start(const char *names, int cancel_fd)
 {
-    _cleanup_(unit_set_deinit) struct unit_set set = {0};
-    _cleanup_(job_watch_close) struct job_watch jobs = {0};
+    _cleanup_(unit_set_deinit) struct unit_set set = {};
+    _cleanup_(job_watch_close) struct job_watch jobs = {};
     struct debs debs = {.stopped_us = clocks_wall_ms() * 1000};
 
     while (package_manager_runs()) {

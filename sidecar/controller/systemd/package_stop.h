@@ -6,7 +6,6 @@
  * The unit's last ExecStopPost= *holds* (delays) that stop while the worker stores the synced files. It locks
  * PACKAGE_LOCK meanwhile. The lock ends with that process, so it proves that the package manager still waits.
  */
-#include <stdbool.h>
 
 enum package_flag {
     PACKAGE_STOPPED,    /* from now on, the upgrade may change the synced files */

@@ -76,8 +76,8 @@ static void quote_commands(const struct unit_info *u, unsigned shown, char ret[S
 }
 
 /* @format has two lines: the reason and the remedy. */
-__attribute__((format(printf, 3, 4))) static void add_problem(const struct unit_check *m,
-                                                              enum severity severity, const char *format, ...)
+[[gnu::format(printf, 3, 4)]] static void add_problem(const struct unit_check *m, enum severity severity,
+                                                      const char *format, ...)
 {
     char text[2 * SHAPE_TEXT_SIZE];
     va_list args;

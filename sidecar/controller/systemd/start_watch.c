@@ -35,7 +35,7 @@ static void refresh_if_due(struct start_watch *w, const char *names, const char 
 {
     uint64_t now = clocks_boot_ns(), files = fingerprint_files();
     _cleanup_(manager_close) struct manager m = {.deadline_ns = now + TIMEOUT_NS};
-    struct problem found = {0};
+    struct problem found = {};
 
     if (files != w->files_fingerprint || now >= w->next_read_ns) {
         w->next_read_ns = w->next_check_ns = 0;

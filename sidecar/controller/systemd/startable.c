@@ -66,7 +66,7 @@ static bool explain_requirement(const struct unit_info *u, struct problem *ret)
 int startable_find_refusal(struct manager *m, const struct unit_set *set, const char *run_dir,
                            struct problem *ret)
 {
-    _cleanup_(unit_info_deinit) struct unit_info required = {0};
+    _cleanup_(unit_info_deinit) struct unit_info required = {};
     char name[UNIT_NAME_SIZE];
 
     UNIT_SET_FOREACH (u, set)
@@ -83,7 +83,7 @@ int startable_find_refusal(struct manager *m, const struct unit_set *set, const 
 /* Would a start run the unit @name? Without an answer from systemd, it might. */
 static bool would_start(struct manager *m, const char *name)
 {
-    _cleanup_(unit_info_deinit) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {};
 
     return unit_info_read(m, name, &u) < 0 || (unit_info_loaded(&u) && !unit_info_active(&u));
 }
@@ -172,6 +172,6 @@ int startable_find_problem(struct manager *m, const struct unit_set *set, const 
     UNIT_SET_FOREACH (u, set)
         if (startable_check_programs(m, set, u, ret) == STARTABLE_NO)
             return 1;
-    *ret = (struct problem){0};
+    *ret = (struct problem){};
     return r;
 }

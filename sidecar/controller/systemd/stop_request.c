@@ -58,7 +58,7 @@ enum stop_request stop_request_of(const struct unit_info *u)
  */
 static bool requires_failed_unit(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
-    _cleanup_(unit_info_deinit) struct unit_info other = {0};
+    _cleanup_(unit_info_deinit) struct unit_info other = {};
     const char *const lists[] = {u->requires_, u->binds_to, u->part_of};
 
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++)

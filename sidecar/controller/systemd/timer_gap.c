@@ -20,7 +20,7 @@ static struct timer_span find_span(uint64_t after_ms, uint64_t until_ms, timer_n
     uint64_t first_ms = after_ms < until_ms ? next(calendar, after_ms) : TIMER_NEVER;
 
     if (first_ms > until_ms)
-        return (struct timer_span){0};
+        return (struct timer_span){};
     if (first_ms == 0)
         return (struct timer_span){after_ms, until_ms};
     return (struct timer_span){first_ms, next(calendar, first_ms) > until_ms ? first_ms : until_ms};
@@ -48,7 +48,7 @@ static uint64_t parse_next(const char *output)
 {
     const char *line = strstr(output, "(in UTC): ") ?: strstr(output, "Next elapse: ");
     const char *time = line ? strchr(line, ':') + 2 : "";
-    struct tm tm = {0};
+    struct tm tm = {};
 
     if (starts_with(time, "never"))
         return TIMER_NEVER;

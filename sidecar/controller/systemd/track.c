@@ -100,7 +100,7 @@ static bool look_for_processes(struct track *t)
  */
 static bool read_units(struct track *t)
 {
-    _cleanup_(manager_close) struct manager m = {0};
+    _cleanup_(manager_close) struct manager m = {};
 
     for (uint64_t end_ns = UINT64_MAX;; manager_await_change(&m)) {
         bool is_last = clocks_boot_ns() >= end_ns;

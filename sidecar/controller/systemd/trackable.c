@@ -15,7 +15,7 @@
  */
 static bool is_enabled_until_boot(const struct unit_info *u)
 {
-    _cleanup_(globfree) glob_t found = {0};
+    _cleanup_(globfree) glob_t found = {};
 
     return fsio_glob(UNIT_RUNTIME_DIR, FORMAT(UNIT_NAME_SIZE + 16, "*.wants/%s", u->id), GLOB_NOESCAPE,
                      &found) == 0;
@@ -71,7 +71,7 @@ static void check_process(const struct unit_set *tracked, const struct unit_info
 
 void trackable_check(const struct unit_set *tracked, const struct unit_info *u, struct trackable *ret)
 {
-    *ret = (struct trackable){0};
+    *ret = (struct trackable){};
     if (!unit_info_active(u) || unit_name_has_type(u->id, "device"))
         return;
     check_boot(u, &ret->boot);

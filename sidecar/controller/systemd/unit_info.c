@@ -116,7 +116,7 @@ static void set_text(struct unit_info *u, const struct property *p, const char *
 
 void unit_info_init(struct unit_info *u, const char *id)
 {
-    *u = (struct unit_info){0};
+    *u = (struct unit_info){};
     for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
         set_text(u, &text_properties[i], "");
     u->id = u->names = id;
@@ -264,7 +264,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
 
 static int read_properties(sd_bus_message *m, struct unit_info *u)
 {
-    long offsets[ARRAY_SIZE(text_properties)] = {0};
+    long offsets[ARRAY_SIZE(text_properties)] = {};
     size_t size;
     FILE *out = open_memstream(&u->text_storage, &size);
 
@@ -290,7 +290,7 @@ static int read_properties(sd_bus_message *m, struct unit_info *u)
 static int read_once(struct manager *m, const char *name, struct unit_info *ret)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
-    struct unit_info fresh = {0};
+    struct unit_info fresh = {};
     int r = manager_get_properties(m, name, &reply);
 
     if (r < 0)
@@ -313,7 +313,7 @@ static int read_once(struct manager *m, const char *name, struct unit_info *ret)
 int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
 {
     for (unsigned tries = 1;; tries++) {
-        struct unit_info fresh = {0};
+        struct unit_info fresh = {};
         int r = read_once(m, name, &fresh);
 
         if (r < 0)

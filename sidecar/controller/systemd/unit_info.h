@@ -1,6 +1,5 @@
 #pragma once
 /* What systemd says about one unit: its effective settings and its state. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/proc/cgroup.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The names of systemd units, and their directories. Pure. */
-#include <stdbool.h>
 
 #define UNIT_NAME_SIZE 256
 

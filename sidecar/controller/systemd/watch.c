@@ -198,7 +198,7 @@ static bool is_upgrade(struct watch *w)
 
 static enum watch_result explain_death(struct watch *w)
 {
-    struct problem problem = {0};
+    struct problem problem = {};
 
     if (!w->read_ok)
         return WATCH_DEAD;

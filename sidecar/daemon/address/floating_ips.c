@@ -339,7 +339,7 @@ void floating_ips_count_renewal(struct floating_ips *f)
 
 void floating_ips_status(const struct floating_ips *f, struct view_floating_ips *ret)
 {
-    _Static_assert(FLOATING_IPS_MAX <= VIEW_FLOATING_IPS_MAX, "the view has room for all");
+    static_assert(FLOATING_IPS_MAX <= VIEW_FLOATING_IPS_MAX, "the view has room for all");
     const struct problem *problem =
         f->report.problem.reason[0] ? &f->report.problem : &f->report.why_withheld;
 

@@ -366,7 +366,7 @@ static bool reconcile_address(struct ip_keeper *k, size_t i, const struct interf
     struct ip_keeper_address *a = &report->addresses[i];
     const struct problem earlier = report->problem;
 
-    report->problem = (struct problem){0};
+    report->problem = (struct problem){};
     if (is_unused(k, i) && (k->order.reserved >> i & 1))
         problem_set(&report->problem,
                     "another lease has the floating IP %s\n"
@@ -414,7 +414,7 @@ static void watch_networks(struct ip_keeper *k, const struct interfaces *host)
 
 static void run_pass(struct ip_keeper *k)
 {
-    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    _cleanup_(interfaces_deinit) struct interfaces host = {};
     struct ip_keeper_report *report = &k->report;
     bool all_settled = true;
 

@@ -52,7 +52,7 @@ static void take_report(void *userdata)
     t->down = r->state != TRACK_UP && grace_ns == 0;
     if (r->state != TRACK_UP && !t->down)
         loop_set_timer(sc->loop, TIMER_TRACKING, grace_ns, take_report, sc);
-    t->problem = (struct problem){0};
+    t->problem = (struct problem){};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
         problem_set(&t->problem, "the tracked unit %s %s\n%s", r->unit, r->how,
                     r->leased

@@ -10,7 +10,7 @@
 void cgroups_init(struct cgroups *g, const struct config *c)
 {
     char name[CONFIG_PATH_MAX];
-    struct stat state_dir = {0};
+    struct stat state_dir = {};
 
     if (strcmp(c->cgroup, "off") == 0) {
         log_info("containment", "Hooks run without a cgroup", NULL,
@@ -34,7 +34,7 @@ void cgroups_init(struct cgroups *g, const struct config *c)
     if (r == 0)
         r = cgroup_create_slot(g->base, "precheck", g->precheck);
     if (r < 0) {
-        *g = (struct cgroups){0};
+        *g = (struct cgroups){};
         log_warning(
             "containment",
             "Hooks run without a cgroup. A process that leaves its session is found by its environment only",

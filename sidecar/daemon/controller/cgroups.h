@@ -1,6 +1,5 @@
 #pragma once
 /* The cgroups in which the controller and the hooks run. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "config/config.h"

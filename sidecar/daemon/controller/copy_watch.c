@@ -169,7 +169,7 @@ static void report_copies(struct sidecar *sc)
 {
     struct copy_watch *w = sc->copy_watch;
     const struct copies *found = &w->search.found;
-    struct copies now = {0};
+    struct copies now = {};
 
     for (const struct copy *c = found->list; c < found->list + found->count; c++) {
         if (pidref_age_ms(c->process) < REPORT_AGE_MS)

@@ -7,7 +7,6 @@
  *
  * All functions run in the event loop's thread. Each search has a thread of its own.
  */
-#include <stdbool.h>
 
 struct open_alarms;
 struct sidecar;

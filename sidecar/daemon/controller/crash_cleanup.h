@@ -1,6 +1,5 @@
 #pragma once
 /* Cleans up after a sidecar that died: its unfinished promote hook, and the fence of its controller. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sidecar;

@@ -22,7 +22,7 @@
 
 static bool needs_no_process(const char *hook, const char *libexec_dir)
 {
-    _cleanup_(globfree) glob_t parts = {0};
+    _cleanup_(globfree) glob_t parts = {};
     struct stat st;
 
     if (stat(hook, &st) < 0 || fsio_glob(hook, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)

@@ -4,7 +4,6 @@
  * while ours is confirmed stopped. This module also finds one at the sidecar's start, during the promote
  * hook, and beside the leader's own controller.
  */
-#include <stdbool.h>
 
 #include "controller/hook/hook.h"
 #include "controller/identity.h"

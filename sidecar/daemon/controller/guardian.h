@@ -1,6 +1,5 @@
 #pragma once
 /* The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/guardian/page.h"

@@ -4,7 +4,6 @@
  *
  * Extra hooks are the user's additions: they run before the promote hook, and after the demote hook.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "controller/hook/hook.h"

@@ -127,7 +127,7 @@ void late_fence_update(struct sidecar *sc)
     if (late_ns != 0)
         report_late_stop(sc, f->epoch, clocks_wall_ms(), late_ns);
     atomic_store(&page->lease_end_ns, 0);
-    *f = (struct late_fence){0};
+    *f = (struct late_fence){};
 }
 
 void late_fence_report_record(struct sidecar *sc)

@@ -1,6 +1,5 @@
 #pragma once
 /* The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lease/core/lease.h"

@@ -7,7 +7,6 @@
  *
  * All functions run in the event loop's thread, and none blocks.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "config/config.h"

@@ -126,6 +126,6 @@ void stops_apply_note(struct sidecar *sc, const struct lease_command *c)
     if (s->current.graceful)
         report_force(sc, c->note.reason);
     strcpy(s->last_force, s->current.force);
-    s->current = (struct current_stop){0};
+    s->current = (struct current_stop){};
     s->any_confirmed = sc->status_due = true;
 }

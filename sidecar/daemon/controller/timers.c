@@ -250,7 +250,7 @@ static void begin_epoch(struct sidecar *sc, const struct lease_command *c)
     all->began_ns = clocks_boot_ns();
     all->began_ms = c->note.role == LEASE_PROMOTING ? clocks_wall_ms() : 0;
     TIMERS_FOREACH(t, all)
-    t->seen = (struct timer_run){0};
+    t->seen = (struct timer_run){};
     read_table(sc);
 }
 
@@ -337,7 +337,7 @@ static void take_rows(struct sidecar *sc, const struct table *table)
 
     TIMERS_FOREACH(t, all)
     {
-        row = (struct timer_row){0};
+        row = (struct timer_row){};
         strcpy(row.name, t->row.name);
         if (!t->unsent && t->sending == 0 && t->row.epoch + 1 != all->claim.epoch)
             t->row = row;

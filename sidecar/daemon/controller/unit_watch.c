@@ -62,7 +62,7 @@ static void *watch_thread(void *userdata)
     _cleanup_(freep) struct watch_task *t = userdata;
     _cleanup_(closep) int fd = t->fd;
     struct pollfd closed = {.fd = fd, .events = POLLIN};
-    _cleanup_(job_watch_close) struct job_watch references = {0};
+    _cleanup_(job_watch_close) struct job_watch references = {};
     const struct watch_spec spec = {t->unit_names,   t->run_dir,  t->lease,    fd,
                                     report_stopping, &references, report_timer};
     enum watch_result result;
@@ -162,7 +162,7 @@ static void stop_thread(struct sidecar *sc)
 {
     loop_unwatch(sc->loop, sc->unit_watch.fd);
     close(sc->unit_watch.fd);
-    sc->unit_watch = (struct unit_watch){0};
+    sc->unit_watch = (struct unit_watch){};
 }
 
 /*

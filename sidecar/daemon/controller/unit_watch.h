@@ -5,7 +5,6 @@
  *
  * All functions run in the event loop's thread, and none blocks.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sidecar;

@@ -91,7 +91,7 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
         status.unstored_since_ns = c->heard_ns;
     c->published_ns = clocks_boot_ns();
     const struct statement_sync_report report =
-        store_make_sync_report(&status, (struct sync_position){0}, c->published_ns);
+        store_make_sync_report(&status, (struct sync_position){}, c->published_ns);
 
     client_report_sync(sc->client, &report);
 }
@@ -376,7 +376,7 @@ void sync_child_reload(struct sidecar *sc)
 
     if (sc->config->sync.count == 0) {
         child_process_close_socket(&c->process); /* the worker's last reports no longer count */
-        accept_report(sc, &(struct sync_report){0});
+        accept_report(sc, &(struct sync_report){});
     }
     c->started_ns = 0; /* restart at once, and do not log the kill as an error */
     child_process_kill(&c->process);

@@ -74,7 +74,7 @@ struct sync_worker {
     bool resting, needs_new_sandbox, rotation_due;
 };
 
-static _Noreturn void end_process(struct sync_worker *w)
+[[noreturn]] static void end_process(struct sync_worker *w)
 {
     blocking_close(w->steps.store.db);
     worker_wait_abandoned(CLOSE_WAIT_NS);
@@ -324,7 +324,7 @@ static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, 
  */
 static void exit_if_setup_changed(struct sync_worker *w)
 {
-    struct seal_key key = {0};
+    struct seal_key key = {};
     struct sync_record record;
     struct problem problem;
     struct disk *disk = NULL;
@@ -395,7 +395,7 @@ static void load_seed(struct sync_worker *w)
 static void set_up(struct sync_worker *w)
 {
     const struct config *c = &w->config;
-    struct sync_record record = {0};
+    struct sync_record record = {};
     struct problem problem;
 
     config_get_sync(c, &w->options);
@@ -491,10 +491,10 @@ static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *
 
 static void perform(struct sync_worker *w, struct sync_step *step)
 {
-    struct sync_outcome outcome = {0};
+    struct sync_outcome outcome = {};
     const struct sync_restore restored = w->protocol.stored.restore;
 
-    w->steps.kept = (struct disk_kept){0};
+    w->steps.kept = (struct disk_kept){};
     if (w->setup_problem.reason[0] && step->kind != SYNC_READ)
         outcome = (struct sync_outcome){.result = SYNC_FAILED, .problem = w->setup_problem};
     else if (!w->steps.store.db && steps_need_database(step->kind))
@@ -528,7 +528,7 @@ static void find_gap(struct sync_worker *w)
         (!owner && !sync_id_equal(root, &w->steps.head.root)))
         return;
     if (owner != w->gap.as_owner)
-        w->gap.found = (struct sync_gap){0};
+        w->gap.found = (struct sync_gap){};
     if (owner)
         gaps_find_on_disk(&w->options.disk, &w->gap.found);
     else
@@ -567,7 +567,7 @@ static void rest(struct sync_worker *w)
     w->resting = true;
 }
 
-_Noreturn void sync_main(void)
+[[noreturn]] void sync_main(void)
 {
     static struct sync_worker worker;
     struct sync_worker *w = &worker;

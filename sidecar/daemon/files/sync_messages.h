@@ -45,4 +45,4 @@ struct sync_report {
 };
 
 /* The main() of SYNC_PROGRAM. */
-_Noreturn void sync_main(void);
+[[noreturn]] void sync_main(void);

@@ -95,7 +95,7 @@ static void describe_addresses(const struct sidecar *sc, struct member_setting *
 {
     const struct floating_ip_list ips = config_floating_ips(&sc->config->floating_ip);
     char texts[FLOATING_IPS_MAX][ADDRESS_TEXT_SIZE + 4];
-    const char *items[FLOATING_IPS_MAX] = {0};
+    const char *items[FLOATING_IPS_MAX] = {};
     size_t count = 0;
 
     for (size_t i = 0; i < ips.count; i++) {
@@ -108,7 +108,7 @@ static void describe_addresses(const struct sidecar *sc, struct member_setting *
 
 static void describe_sync(const struct config *c, struct member_setting *ret)
 {
-    const char *items[CONFIG_LIST_MAX] = {0};
+    const char *items[CONFIG_LIST_MAX] = {};
 
     for (size_t i = 0; i < c->sync.count; i++)
         items[i] = c->sync.text[i];
@@ -239,13 +239,13 @@ static uint64_t find_down_since_ns(const struct sidecar *sc)
 
 void detail_list_extra_hooks(const char *path, struct member_setting *ret)
 {
-    const char *names[HOOK_PARTS_MAX] = {0};
+    const char *names[HOOK_PARTS_MAX] = {};
     char original[NAME_MAX + 1];
-    glob_t parts = {0};
+    glob_t parts = {};
     size_t count = 0;
     struct stat st;
 
-    *ret = (struct member_setting){0};
+    *ret = (struct member_setting){};
     if (!path[0] || stat(path, &st) < 0) {
         ret->known = !path[0] || errno == ENOENT;
         return;

@@ -1,6 +1,5 @@
 #pragma once
 /* Keeps the last error for the status, and keeps repeated errors out of the log. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/client/client.h"
@@ -22,7 +21,7 @@ struct errors {
     } recent[ERRORS_RECENT_MAX];
 };
 
-void errors_set_last(struct sidecar *sidecar, const char *format, ...) __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]] void errors_set_last(struct sidecar *sidecar, const char *format, ...);
 bool errors_throttle(struct sidecar *sidecar, const char *text); /* true: a repeat; false: log it now */
 void errors_report_if_failed(struct sidecar *sidecar, const struct client_answer *answer);
 /* Reports that @endpoint did not answer in time. Does nothing for NULL. */

@@ -185,7 +185,7 @@ static void on_precheck(void *userdata)
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct sidecar *sc = userdata;
-    struct problem problem = {0};
+    struct problem problem = {};
     struct member_setting extra_hooks;
 
     pthread_mutex_lock(&sc->config_lock);
@@ -206,7 +206,7 @@ static void on_start_check(void *userdata)
     struct sidecar *sc = userdata;
     struct fitness *f = &sc->fitness;
     struct poller_result result;
-    struct problem problem = {0};
+    struct problem problem = {};
 
     if (!poller_take_result(f->start_poller, &result))
         return;

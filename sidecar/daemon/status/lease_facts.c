@@ -80,7 +80,7 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
 static void update_own_hold(const struct view *v, struct rows_hold *hold)
 {
     if (v->hold_left_ns == 0)
-        *hold = (struct rows_hold){0};
+        *hold = (struct rows_hold){};
     else if (!hold->until[0])
         format_utc_ms(clocks_wall_ms() + v->hold_left_ns / LEASE_NS_PER_MS, ' ', hold->until);
 }

@@ -92,7 +92,7 @@ struct freshness stall_status_freshness(const struct sidecar *sc)
     if (!l->holding && reads_work && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
         unseen_ns > overdue_ns)
         return (struct freshness){.stale_ms = (l->now.fast_ns - written_ns) / LEASE_NS_PER_MS};
-    return (struct freshness){0};
+    return (struct freshness){};
 }
 
 /*

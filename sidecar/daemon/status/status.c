@@ -34,8 +34,8 @@
 #include "util/utf8.h"
 #include "util/run_dir.h"
 
-_Static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNITS_MAX,
-               "an option does not fit in the view");
+static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNITS_MAX,
+              "an option does not fit in the view");
 
 /* ---------------------------------------------------------------- collecting */
 

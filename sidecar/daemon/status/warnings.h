@@ -1,6 +1,5 @@
 #pragma once
 /* Warns about configurations and servers that work, but are risky. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "config/config.h"

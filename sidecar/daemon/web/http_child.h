@@ -4,7 +4,6 @@
  * so nothing here trusts it or waits for it. Its messages to us can only cause a log line, a heartbeat or a
  * read of the history, each at a limited rate.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "daemon/child_process.h"

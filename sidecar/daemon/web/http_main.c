@@ -21,9 +21,9 @@
 #define POLL_MS       1000
 #define FIRST_POLL_MS 50 /* until the server has started */
 
-_Static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) <= BUFFER_PART_MAX &&
-                   sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
-               "a part does not fit in the double buffer");
+static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) <= BUFFER_PART_MAX &&
+                  sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
+              "a part does not fit in the double buffer");
 
 struct http_process {
     const struct double_buffer *double_buffer;

@@ -27,4 +27,4 @@ struct http_report {
 };
 
 /* The main() of HTTP_PROGRAM. */
-_Noreturn void http_main(void);
+[[noreturn]] void http_main(void);

@@ -116,7 +116,7 @@ void monitors_reload_health(struct sidecar *sc)
         poller_take_result(m->health, &m->last_health);
     else if (sc->config->health_url[0])
         pollers_start(sc, "health", run_health_probe, on_health, &m->health);
-    m->last_health = (struct poller_result){0};
+    m->last_health = (struct poller_result){};
     if (sc->lease.role != LEASE_LEADER || sc->lease.startup.active)
         return;
     m->grace_until_ns = clocks_boot_ns() + sc->config->start_timeout_ns;
@@ -137,7 +137,7 @@ enum view_health monitors_health(const struct sidecar *sc)
 static void renew_drift(struct sidecar *sc)
 {
     const struct config *c = sc->config;
-    const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
+    const char *paths[CONFIG_LIST_MAX] = {}, *patterns[CONFIG_LIST_MAX] = {};
 
     sc->monitors.drift = drift_free(sc->monitors.drift);
     pthread_mutex_lock(&sc->config_lock);

@@ -3,7 +3,6 @@
  * Blocking database access for the verbs and for file sync; the daemon's loop never uses it. A worker thread
  * runs each statement, and the caller waits for it until a time limit.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/facts/crash_loop.h"
@@ -121,8 +120,8 @@ void blocking_require_objects(struct blocking *db, bool required);
  * A read that does not wait for earlier commits. The caller frees the table. Returns NULL if the schema lacks
  * something that the query names, or if the read has failed. blocking_failed_read() tells the two apart.
  */
-struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]] struct table *blocking_query_or_null(struct blocking *db, const char *format,
+                                                                   ...);
 
 /* Calls a procedure that writes. @ret_number gets the first cell of its answer. */
 int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,

@@ -132,7 +132,7 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[sizeof SUCCESSOR_SQL + 64];
 
-    *ret = (struct blocking_successor){0};
+    *ret = (struct blocking_successor){};
     snprintf(sql, sizeof sql, SUCCESSOR_SQL, request);
     int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
     if (r != BLOCKING_OK || table->rows == 0)

@@ -37,7 +37,7 @@ struct connections connections_read(struct blocking *db, const char *user, unsig
     _cleanup_(table_freep) struct table *size = blocking_query_or_null(db, NODE_CLUSTER_SIZE_SQL);
     _cleanup_(table_freep) struct table *listed = blocking_query_or_null(db, MEMBERS_SQL);
     uint64_t open = 0, nodes = 0, leases = 0, members = 0;
-    struct connections c = {0};
+    struct connections c = {};
 
     table_u64(server, 0, 0, &c.max);
     table_u64(server, 0, 1, &open);

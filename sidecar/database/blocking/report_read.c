@@ -55,7 +55,7 @@ static struct backlog read_backlog(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t =
         blocking_query_or_null(db, BACKLOG_SQL, blocking_dialect(db)->status_table);
-    struct backlog backlog = {0};
+    struct backlog backlog = {};
 
     if (table_u64(t, 0, 0, &backlog.committed))
         table_u64(t, 0, 1, &backlog.waiting);
@@ -173,7 +173,7 @@ static bool read_members(struct blocking *db, const char *lease, struct sync_sum
         lease, LEASE_MEMBERS_MAX);
 
     for (size_t i = 0; t && i < t->rows; i++) {
-        struct sync_member m = {0};
+        struct sync_member m = {};
 
         m.unstored = table_u64(t, i, UNSTORED_MS, &m.unstored_ms);
         utf8_copy(m.name, sizeof m.name, table_text(t, i, NAME));
@@ -223,7 +223,7 @@ void selftest_record_read(struct blocking *db, struct selftest_record *ret)
         "SELECT result, cluster, version, revision, LEFT(tested_at, 16), detail FROM galera_lease.selftest");
     const struct worker_facts *facts = blocking_facts(db);
 
-    *ret = (struct selftest_record){0};
+    *ret = (struct selftest_record){};
     for (size_t i = 0; t && i < t->rows; i++) {
         struct selftest_row row = {.verdict = SELFTEST_PASSED, .revision = number_at(t, i, REVISION)};
 

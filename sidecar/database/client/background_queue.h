@@ -4,7 +4,6 @@
  * one at a time on a separate connection. They must not delay the lease row, and history must not delay the
  * other entries. Thread: the loop's.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

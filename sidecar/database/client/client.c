@@ -421,7 +421,7 @@ void client_set_endpoints(struct client *client, const struct client_config *con
     size_t controller = client->config.controller;
 
     if ((controller == CLIENT_ANY_ENDPOINT ? controller : indexes[controller]) != config->controller) {
-        client->controller_node = (struct controller_node){0};
+        client->controller_node = (struct controller_node){};
         route_close_role(route, CLIENT_CONTROLLER);
     }
     client->config = *config;

@@ -25,7 +25,6 @@
  *
  * Thread: the loop's. Texts are bounded and sanitised.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -17,7 +17,6 @@
  *
  * Thread: the loop's.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/client/route.h"

@@ -7,7 +7,6 @@
  * The connection exists only while the dashboard is open. It goes to a node that another connection has
  * reached, and it is the first to close on a stalled or full server. Thread: the loop's.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/client/route.h"

@@ -108,7 +108,7 @@ void pulse_sender_tick(struct pulse_sender *sender)
 
 void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX])
 {
-    struct route_connection kept[CLIENT_ENDPOINTS_MAX] = {0};
+    struct route_connection kept[CLIENT_ENDPOINTS_MAX] = {};
 
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
         sender->connections[i].endpoint = indexes[i];

@@ -332,7 +332,7 @@ void rehearsal_suspect(struct rehearsal *r, size_t endpoint)
 
 void rehearsal_renumber(struct rehearsal *r, const size_t indexes[CLIENT_ENDPOINTS_MAX])
 {
-    struct rehearsal_endpoint kept[CLIENT_ENDPOINTS_MAX] = {0};
+    struct rehearsal_endpoint kept[CLIENT_ENDPOINTS_MAX] = {};
 
     rehearsal_deinit(r);
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)

@@ -7,7 +7,6 @@
  * node, to replace it. In a *race*, the first of the two to answer becomes the lease connection. The first
  * endpoint is the preferred one. A *tick* is a call of route_tick(), once a second.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
  *
  * Thread: the loop's.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "database/client/route.h"

@@ -46,11 +46,11 @@ static size_t list_views(const struct client *client, struct cluster_view_endpoi
 
 void client_describe_nodes(const struct client *client, struct member_nodes *ret)
 {
-    struct cluster_view_endpoint views[CLIENT_ENDPOINTS_MAX] = {0};
+    struct cluster_view_endpoint views[CLIENT_ENDPOINTS_MAX] = {};
     size_t count = list_views(client, views);
     const struct cluster_view *newest = cluster_view_newest(views, count);
 
-    *ret = (struct member_nodes){0};
+    *ret = (struct member_nodes){};
     if (client->config.standalone)
         return;
     ret->own = find_own_node(client);
@@ -67,7 +67,7 @@ void client_describe_nodes(const struct client *client, struct member_nodes *ret
 
 size_t client_find_unlisted_nodes(const struct client *client, char *buf, size_t size)
 {
-    struct cluster_view_endpoint views[CLIENT_ENDPOINTS_MAX] = {0};
+    struct cluster_view_endpoint views[CLIENT_ENDPOINTS_MAX] = {};
 
     for (size_t i = 0; i < client->config.endpoint_count; i++)
         if (node_of(client, i)->proxied)

@@ -7,7 +7,6 @@
  * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop, until a controller has run for clearly
  * longer than those that crashed. Pure. Thread: any.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

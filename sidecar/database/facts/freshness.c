@@ -29,7 +29,7 @@ struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms
      */
     if (blocked && newest_ms > silence_ms / 2 && newest_ms != FRESHNESS_NEVER)
         return (struct freshness){.stale_ms = newest_ms};
-    return (struct freshness){0};
+    return (struct freshness){};
 }
 
 bool freshness_leader_unknown(const struct freshness *f)

@@ -12,7 +12,7 @@ bool open_alarms_have(const struct open_alarms *alarms, const char *what)
 
 void open_alarms_decode(const struct table *table, struct open_alarms *ret)
 {
-    *ret = (struct open_alarms){0};
+    *ret = (struct open_alarms){};
     for (size_t i = 0; table && i < table->rows; i++) {
         uint64_t count = 1;
 

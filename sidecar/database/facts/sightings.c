@@ -89,7 +89,7 @@ void sightings_record_members(struct sightings *s, const struct rows_member *mem
         if (rows_member_has_role(m, "ended") || i == LEASE_MEMBERS_MAX)
             continue;
         if (i == s->count) {
-            s->members[s->count++] = (struct sighting){0};
+            s->members[s->count++] = (struct sighting){};
             strcpy(s->members[i].name, m->member.name);
         }
         record_member(s, &s->members[i], m, now_ms);

@@ -46,7 +46,7 @@ static bool is_own_account(const struct table *threads, size_t row, const struct
  */
 static bool narrow_hidden(struct lane *lane, const struct table *threads, const struct worker_config *config)
 {
-    uint64_t id, hidden[HIDDEN_MAX] = {0};
+    uint64_t id, hidden[HIDDEN_MAX] = {};
     size_t count = 0;
 
     for (size_t i = 0; i < threads->rows && count < HIDDEN_MAX; i++) {
@@ -119,7 +119,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
 {
     uint64_t pause_max_ns = max_u64(POLL_MAX_NS, link->config->admission_poll_ns);
     uint64_t started_ns = clocks_boot_ns(), pause_ns = link->admission_refused ? pause_max_ns : POLL_MIN_NS;
-    struct lane lane = {0};
+    struct lane lane = {};
 
     if (!link->config->tag[0] || (writes && started_ns < link->admitted_until_ns))
         return true;

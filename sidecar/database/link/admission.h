@@ -25,7 +25,6 @@
  *
  * Thread: the worker's. Any thread may call admission_format_tag().
  */
-#include <stdbool.h>
 
 #include "database/link/worker.h"
 

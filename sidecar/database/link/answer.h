@@ -8,7 +8,6 @@
  */
 #include <errmsg.h>
 #include <mysqld_error.h>
-#include <stdbool.h>
 
 #include "database/sql/dialect.h"
 #include "lease/core/lease.h"

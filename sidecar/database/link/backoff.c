@@ -102,7 +102,7 @@ static void lock_and_load(int fd, struct record *ret)
         struct pause *p = &ret->pauses[kind];
 
         if (!valid || p->failures > FAILURES_MAX || p->error == 0 || p->text[WORKER_TEXT_MAX] != '\0')
-            *p = (struct pause){0};
+            *p = (struct pause){};
     }
 }
 
@@ -244,7 +244,7 @@ void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
         }
     }
     if (!result->error)
-        record = (struct record){0};
+        record = (struct record){};
     store_and_unlock(fd, &record);
     if (!result->error && !config->for_rehearsal)
         end_pauses(open_endpoint_record(config, true));

@@ -19,7 +19,6 @@
  *
  * Thread: any but the loop's.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/link/worker.h"

@@ -95,7 +95,7 @@ struct endpoint endpoint_first_socket(const struct endpoint *endpoints, size_t c
     for (size_t i = 0; i < count; i++)
         if (endpoints[i].socket[0])
             return endpoints[i];
-    return (struct endpoint){0};
+    return (struct endpoint){};
 }
 
 bool endpoint_is_remote(const struct endpoint *endpoint)

@@ -5,7 +5,6 @@
  * An endpoint is written "unix:/absolute/path", "host:port", "host" (port 3306) or "[v6-address]:port".
  * Thread: any.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

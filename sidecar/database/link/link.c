@@ -554,7 +554,7 @@ bool link_open(struct link *link, struct worker_result *result)
 {
     char password[ENDPOINT_PASSWORD_MAX + 1];
 
-    link->facts = (struct worker_facts){0};
+    link->facts = (struct worker_facts){};
     link->causal = link->replication_proven = link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))

@@ -11,7 +11,6 @@
  */
 #include <mysql.h>
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "database/link/answer.h"
 #include "database/link/worker.h"
@@ -67,8 +66,8 @@ void link_clear_cancel(struct link *link);
 /* Writes the connector's last error into @result. Returns false. */
 bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result);
 /* Writes an error that certainly changed nothing into @result, as REFUSED. Returns false. */
-bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+[[gnu::format(printf, 3, 4)]] bool link_set_refused(struct worker_result *result, unsigned error,
+                                                    const char *format, ...);
 
 /* Resets @result after an optional statement has failed. Returns true. */
 bool link_ignore_error(struct worker_result *result);

@@ -13,7 +13,7 @@
 /* False: it is no TCP connection. */
 static bool read_addresses(int fd, struct address *ret_own, struct address *ret_peer)
 {
-    struct sockaddr_storage own = {0}, peer = {0};
+    struct sockaddr_storage own = {}, peer = {};
     socklen_t own_size = sizeof own, peer_size = sizeof peer;
 
     return getsockname(fd, (struct sockaddr *)&own, &own_size) == 0 &&
@@ -54,7 +54,7 @@ static bool same_file(const char *a, const char *b)
 void local_account_prefer_socket(struct link *link)
 {
     _cleanup_(table_freep) struct table *by_tcp = NULL, *by_socket = NULL;
-    struct worker_result ignored = {0}; /* the next statement reports a broken connection */
+    struct worker_result ignored = {}; /* the next statement reports a broken connection */
 
     if (!link->config->require_lease_support || !link->config->local_socket.socket[0] ||
         !peer_is_this_host(mysql_get_socket(link->mysql)) ||

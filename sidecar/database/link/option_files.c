@@ -16,7 +16,7 @@ void option_files_read(struct option_files *ret)
 {
     MYSQL *mysql = worker_init_library() ? mysql_init(NULL) : NULL;
 
-    *ret = (struct option_files){0};
+    *ret = (struct option_files){};
     if (!mysql)
         return;
     mysql_options(mysql, MYSQL_READ_DEFAULT_GROUP, "mysql"); /* in addition to the groups of all clients */

@@ -9,7 +9,7 @@
 
 /* A value is empty if no file has it, or if it is too long. */
 struct option_files {
-    char socket[sizeof((struct endpoint){0}.socket)];
+    char socket[sizeof((struct endpoint){}.socket)];
     char user[ENDPOINT_USER_MAX + 1];
     char password[ENDPOINT_PASSWORD_MAX + 1];
 };

@@ -27,7 +27,7 @@ bool password_tls_may_log_in(const char *password, struct worker_result *result)
                                            "tls_by_password cannot verify the server without a password");
 }
 
-static _Thread_local bool skips_system_cas;
+static thread_local bool skips_system_cas;
 
 void password_tls_skip_system_cas(bool on)
 {
@@ -38,7 +38,7 @@ int SSL_CTX_set_default_verify_paths(SSL_CTX *ctx)
 {
     if (skips_system_cas)
         return 1;
-    int (*real)(SSL_CTX *) = __extension__(int (*)(SSL_CTX *)) dlsym(RTLD_NEXT, __func__);
+    int (*real)(SSL_CTX *) = (int (*)(SSL_CTX *))dlsym(RTLD_NEXT, __func__);
 
     return real ? real(ctx) : 0;
 }

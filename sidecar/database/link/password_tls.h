@@ -9,7 +9,6 @@
  *
  * Thread: any.
  */
-#include <stdbool.h>
 #include <string.h>
 
 /* A fake server gets the answer to its challenge, and can then try passwords offline. */

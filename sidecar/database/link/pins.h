@@ -8,7 +8,6 @@
  *
  * Thread: any.
  */
-#include <stdbool.h>
 
 #include "database/link/proof_account.h"
 

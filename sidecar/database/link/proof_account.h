@@ -13,7 +13,6 @@
  *
  * Pure. Thread: any.
  */
-#include <stdbool.h>
 
 #include "database/link/endpoint.h"
 

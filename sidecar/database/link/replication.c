@@ -158,7 +158,7 @@ bool replication_confirm_write(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct worker_result query = {.id = result->id, .kind = result->kind};
-    struct options options = {0};
+    struct options options = {};
 
     if (!proof_needed(link))
         return true;

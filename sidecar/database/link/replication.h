@@ -15,7 +15,6 @@
  *
  * Thread: the worker's.
  */
-#include <stdbool.h>
 
 #include "database/link/link.h"
 #include "database/link/worker.h"

@@ -36,7 +36,7 @@ static pthread_mutex_t names_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct name *names;
 
 /* The connect that this thread has begun. */
-static _Thread_local struct {
+static thread_local struct {
     const char *host;
     char addresses[ADDRESSES_SIZE];
 } connecting;
@@ -48,7 +48,7 @@ static _Thread_local struct {
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **ret)
 {
-    __typeof__(getaddrinfo) *real = __extension__(__typeof__(getaddrinfo) *) dlsym(RTLD_NEXT, "getaddrinfo");
+    typeof(getaddrinfo) *real = (typeof(getaddrinfo) *)dlsym(RTLD_NEXT, "getaddrinfo");
     struct addrinfo **end = ret, *found;
 
     if (!connecting.host || !host || strcmp(host, connecting.host) != 0)

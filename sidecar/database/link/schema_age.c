@@ -74,7 +74,7 @@ static void store_age(struct link *link, struct worker_result *result)
 
 enum schema_age schema_age_read_again(struct link *link)
 {
-    store_age(link, &(struct worker_result){0}); /* the next statement reports a broken connection */
+    store_age(link, &(struct worker_result){}); /* the next statement reports a broken connection */
     return link->facts.schema_age;
 }
 

@@ -38,7 +38,7 @@ static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
 static bool trusts_uptime(struct link *link)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    struct worker_result ignored = {0}; /* the next statement reports a broken connection */
+    struct worker_result ignored = {}; /* the next statement reports a broken connection */
     const char *sql = link_dialect(link)->is_durable;
 
     return sql && link_run_auxiliary(link, sql, &ignored, &table) && table_equals(table, 0, 0, "1");
@@ -268,7 +268,7 @@ bool session_set_causal(struct link *link, bool causal, struct worker_result *re
 void session_complete_error(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    struct worker_result ignored = {0};
+    struct worker_result ignored = {};
     size_t length = strlen(result->text);
 
     if (result->error == ER_SIGNAL_EXCEPTION && length > 3 && strcmp(result->text + length - 3, "...") == 0 &&

@@ -22,7 +22,6 @@
  *
  * Thread: the owner's. Only worker_free() blocks (it joins; cancel first).
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/link/answer.h"

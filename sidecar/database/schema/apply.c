@@ -65,7 +65,7 @@ static int install_log_less(struct schema_work *w)
 /* Does the lease have its row in both tables, `lease` and `epoch`? */
 static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
-    struct lease_row row = {0};
+    struct lease_row row = {};
     struct blocking_error error;
     bool found = !plan->lease;
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Reads the output of SHOW GRANTS, which is in the first column of @lines. Pure. Thread: any. */
-#include <stdbool.h>
 
 #include "database/sql/table.h"
 

@@ -54,8 +54,7 @@ int sink_require_reads(struct sink *sink);
 
 /* These run statements, or print them if the sink is a file. They send nothing after a failed read. */
 int sink_run(struct sink *sink, const char *step, const char *sql);
-int sink_runf(struct sink *sink, const char *step, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+[[gnu::format(printf, 3, 4)]] int sink_runf(struct sink *sink, const char *step, const char *format, ...);
 int sink_run_part(struct sink *sink, const struct schema_part *part);
 int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);

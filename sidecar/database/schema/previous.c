@@ -262,7 +262,7 @@ static int print_column(struct sink *sink, const char *table, const char *defini
 
 int schema_previous_print_columns(struct sink *sink)
 {
-    const struct schema_survey empty = {0};
+    const struct schema_survey empty = {};
     char name[SCHEMA_NAME_SIZE];
     int r = 0;
 

@@ -220,7 +220,7 @@ static int print_new_lease(struct sink *sink, const struct schema_plan *plan)
 /* Statements that need special privileges come last, because the client stops at the first error. */
 int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
     struct sink sink = {.server = server, .error = &error, .file = file, .hide_passwords = hide_passwords};
 
     if (!schema_plan_ok(plan))

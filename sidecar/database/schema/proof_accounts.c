@@ -148,7 +148,7 @@ static bool is_unexpired(const struct proof_survey *s, size_t row)
 
 bool schema_proof_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
 {
-    _cleanup_(survey_deinit) struct proof_survey s = {0};
+    _cleanup_(survey_deinit) struct proof_survey s = {};
 
     if (!is_concerned(sink, plan))
         return true;
@@ -189,7 +189,7 @@ static int change(struct sink *sink, const struct table *existing, size_t row, c
 
 int schema_proof_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
 {
-    _cleanup_(survey_deinit) struct proof_survey s = {0};
+    _cleanup_(survey_deinit) struct proof_survey s = {};
 
     if (!is_concerned(sink, plan))
         return 0;
@@ -211,7 +211,7 @@ int schema_proof_accounts_set_up(struct sink *sink, const struct schema_plan *pl
 
 void schema_proof_accounts_warn(const struct sink *sink, const struct schema_plan *plan)
 {
-    _cleanup_(survey_deinit) struct proof_survey s = {0};
+    _cleanup_(survey_deinit) struct proof_survey s = {};
 
     if (!is_concerned(sink, plan) || !survey_read(sink, &plan->sidecar, &s))
         return;

@@ -20,8 +20,8 @@
  * - operates: it may call a procedure for operators;
  * - serves: it has the role for sidecars of an earlier release, or that role's grant on write_lease.
  */
-__attribute__((format(printf, 3, 4))) const char *
-rights_format_query(char ret[static RIGHTS_SQL_SIZE], enum server server, const char *format, ...);
+[[gnu::format(printf, 3, 4)]] const char *rights_format_query(char ret[static RIGHTS_SQL_SIZE],
+                                                              enum server server, const char *format, ...);
 
 /* The same, in memory that lasts until the end of the enclosing block. */
 #define RIGHTS_QUERY(server, ...) rights_format_query((char[RIGHTS_SQL_SIZE]){""}, server, __VA_ARGS__)

@@ -6,7 +6,6 @@
  *
  * In Galera, DDL blocks all writes while it runs. On empty tables that takes milliseconds.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -60,7 +60,7 @@ static void first_digest(struct hasher *h, const char *password, const char *sal
 static void stretch(struct hasher *h, const char *password, const char *salt, unsigned long rounds,
                     uint8_t digest[DIGEST_SIZE])
 {
-    uint8_t of_password[DIGEST_SIZE] = {0}, of_salt[DIGEST_SIZE] = {0};
+    uint8_t of_password[DIGEST_SIZE] = {}, of_salt[DIGEST_SIZE] = {};
     size_t length = strlen(password);
 
     for (size_t i = 0; i < length; i++)
@@ -104,7 +104,7 @@ static void encode(const uint8_t d[DIGEST_SIZE], char *ret)
 static bool complete(const char *password, char hash[static SHA2_PASSWORD_SIZE])
 {
     struct hasher h = {EVP_MD_CTX_new()};
-    uint8_t digest[DIGEST_SIZE] = {0};
+    uint8_t digest[DIGEST_SIZE] = {};
 
     h.ok = h.context && EVP_DigestInit_ex(h.context, EVP_sha256(), NULL) == 1;
     first_digest(&h, password, hash + SALT_AT, digest);

@@ -3,7 +3,6 @@
  * The hash that MySQL's caching_sha2_password stores: SHA-256 crypt with a salt of 20 bytes. crypt(3) cannot
  * make it, because it cuts a salt to 16 bytes. Thread: any.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SHA2_PASSWORD_SIZE 71 /* "$A$005$", the salt, 43 characters and a NUL */

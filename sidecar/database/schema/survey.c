@@ -82,7 +82,7 @@ static int survey_routine_table(struct blocking *db, struct blocking_error *erro
 
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
-    *ret = (struct schema_survey){0};
+    *ret = (struct schema_survey){};
     const struct dialect *dialect = blocking_dialect(db);
     /* Hashes detect manual edits. The server computes them, because it rewrites the text of a view. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
@@ -112,7 +112,7 @@ void schema_survey_deinit(struct schema_survey *s)
     table_free(s->owner_grants);
     for (size_t i = 0; i < SCHEMA_ROLES; i++)
         table_free(s->role_grants[i]);
-    *s = (struct schema_survey){0};
+    *s = (struct schema_survey){};
 }
 
 /* The row whose first column is @name, or the number of rows. */

@@ -21,8 +21,8 @@
 #define BLOCKED_NS   (700 * LEASE_NS_PER_MS) /* short, because a blocked node applies no writes */
 #define AGE_WATCH_NS (5 * LEASE_NS_PER_S)
 
-__attribute__((format(printf, 3, 4))) static enum round found(struct run *run, enum round round,
-                                                              const char *format, ...)
+[[gnu::format(printf, 3, 4)]] static enum round found(struct run *run, enum round round, const char *format,
+                                                      ...)
 {
     va_list args;
 

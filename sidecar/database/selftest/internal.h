@@ -57,16 +57,15 @@ struct test_case {
 
 extern const struct test_case selftest_cases[SELFTEST_CASES];
 
-__attribute__((format(printf, 2, 3))) void step_stop(struct run *run, const char *format, ...);
+[[gnu::format(printf, 2, 3)]] void step_stop(struct run *run, const char *format, ...);
 
 /* The steps return false after an error. Any error but a refused write stops the run. */
-__attribute__((format(printf, 3, 4))) bool step_write(struct run *run, struct blocking *db,
-                                                      const char *format, ...);
+[[gnu::format(printf, 3, 4)]] bool step_write(struct run *run, struct blocking *db, const char *format, ...);
 bool step_query(struct run *run, struct blocking *db, bool causal, const char *sql, struct table **ret);
 
 /* Runs a query, and returns its first cell; 0 after an error, or without a row. */
-__attribute__((format(printf, 3, 4))) uint64_t step_read(struct run *run, struct blocking *db,
-                                                         const char *format, ...);
+[[gnu::format(printf, 3, 4)]] uint64_t step_read(struct run *run, struct blocking *db, const char *format,
+                                                 ...);
 struct node_status step_read_status(struct run *run, const struct test_node *node);
 
 /* Polls with plain reads until @sql gives at least @wanted. */

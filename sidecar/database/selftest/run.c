@@ -90,7 +90,7 @@ static void add_node(struct run *run, struct test_node node, struct selftest_res
  */
 static void connect_node(struct run *run, const struct blocking_config *k, struct selftest_result *result)
 {
-    struct test_node node = {0};
+    struct test_node node = {};
     struct blocking_error error;
 
     if (blocking_open(k, &node.db, &error) != BLOCKING_OK ||

@@ -1,6 +1,5 @@
 #pragma once
 /* The requests that an operator can make, in one table for the command line, the SQL calls and the daemon. */
-#include <stdbool.h>
 
 enum action {
     ACTION_STEP_DOWN,

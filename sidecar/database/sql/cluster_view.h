@@ -1,6 +1,5 @@
 #pragma once
 /* The cluster as one node sees it. A survey asks each endpoint for that (pulse.h). Pure. Thread: any. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -106,7 +106,7 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_OTHER] = {"other", EFFECT_WARNS},
 };
 
-_Static_assert(CONDITION_CODES + LEASE_ENDPOINTS_MAX <= CONDITIONS_MAX, "the list has room for all");
+static_assert(CONDITION_CODES + LEASE_ENDPOINTS_MAX <= CONDITIONS_MAX, "the list has room for all");
 
 const struct condition_kind *condition_kind(enum condition_code code)
 {

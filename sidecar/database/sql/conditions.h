@@ -7,7 +7,6 @@
  * To add a condition, give it a name here and a row in conditions.c, and call condition_set()
  * (daemon/status/condition.h). Pure. Thread: any.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "util/problem.h"

@@ -3,7 +3,6 @@
  * All that differs between the kinds of server, except the schema (sql/) and the error numbers
  * (database/link/answer.c). A connection detects the kind of its server when it logs in. Pure. Thread: any.
  */
-#include <stdbool.h>
 
 #include "database/sql/table.h"
 

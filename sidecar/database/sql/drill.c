@@ -99,5 +99,5 @@ struct drill_answer drill_answer_decode(const char *outcome)
         utf8_copy(a.text, sizeof a.text, rest + 2);
         return a;
     }
-    return (struct drill_answer){0};
+    return (struct drill_answer){};
 }

@@ -88,7 +88,7 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
 {
     struct member_start *start = &ret->start;
 
-    *ret = (struct member_detail){0};
+    *ret = (struct member_detail){};
     ret->known = table_u64(t, row, first + DIGEST, &ret->digest);
     for (size_t i = 0; i < SETTINGS; i++) {
         ret->settings[i].known = table_cell(t, row, first + SETTING + i) != NULL;

@@ -6,7 +6,6 @@
  *
  * Pure. Thread: any.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/sql/conditions.h"

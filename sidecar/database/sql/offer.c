@@ -44,13 +44,13 @@ static bool take_instance(char **rest, uint64_t *ret)
 struct lease_offer offer_decode(const char *text)
 {
     char copy[TEXT_SIZE], *rest = copy;
-    struct lease_offer offer = {0};
+    struct lease_offer offer = {};
     bool ok = snprintf(copy, sizeof copy, "%s", text) < TEXT_SIZE && take_version(&rest, &offer.version) &&
               parse_u64(next_word(&rest), &offer.ttl_ms) == 0 && rest;
 
     for (size_t i = 0; ok && rest; i++)
         ok = i < LEASE_ENDPOINTS_MAX && take_instance(&rest, &offer.instance[i]);
-    return ok ? offer : (struct lease_offer){0};
+    return ok ? offer : (struct lease_offer){};
 }
 
 struct lease_version offer_decode_version(const char *text)
@@ -59,5 +59,5 @@ struct lease_version offer_decode_version(const char *text)
     struct lease_version version;
 
     snprintf(copy, sizeof copy, "%s", text);
-    return take_version(&rest, &version) && !rest ? version : (struct lease_version){0};
+    return take_version(&rest, &version) && !rest ? version : (struct lease_version){};
 }

@@ -69,7 +69,7 @@ struct pulse_answer pulse_decode(const struct table *table)
     if (!table || !table_equals(table, 0, 0, "1") || !table_equals(table, 0, 1, "Primary") ||
         !table_text(table, 0, 2)[0] || !table_u64(table, 0, 3, &view) || !table_u64(table, 0, 4, &size) ||
         size > UINT32_MAX)
-        return (struct pulse_answer){0};
+        return (struct pulse_answer){};
     if (!table_u64(table, 0, COLUMN_PULSE, &pulse))
         pulse = 0;
     return (struct pulse_answer){.ok = true,

@@ -13,7 +13,6 @@
  *
  * Pure. Thread: any.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "database/sql/cluster_view.h"

@@ -17,7 +17,7 @@ bool rows_name_ok(const char *name)
 
 bool rows_nonce_is_zero(const struct lease_nonce *nonce)
 {
-    return memcmp(nonce, &(struct lease_nonce){0}, sizeof *nonce) == 0;
+    return memcmp(nonce, &(struct lease_nonce){}, sizeof *nonce) == 0;
 }
 
 uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row)

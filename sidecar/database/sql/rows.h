@@ -3,7 +3,6 @@
  * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
  * row is malformed. Pure. Thread: any.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

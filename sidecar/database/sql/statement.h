@@ -9,7 +9,6 @@
  * An *incarnation* is the random id of one run of a sidecar.
  */
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -91,10 +90,9 @@ void statement_add_time(struct strbuf *call, uint64_t ms);
 int statement_end_with_commit(struct strbuf *statement);
 
 /* Like vsnprintf() and snprintf(), but they return -E2BIG if the statement does not fit. */
-int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
-    __attribute__((format(printf, 3, 0)));
-int statement_format(char *buffer, size_t size, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+[[gnu::format(printf, 3, 0)]] int statement_vformat(char *buffer, size_t size, const char *format,
+                                                    va_list args);
+[[gnu::format(printf, 3, 4)]] int statement_format(char *buffer, size_t size, const char *format, ...);
 
 /* Selects the lease row, for rows_lease_decode(). */
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool reads_offer);

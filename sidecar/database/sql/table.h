@@ -5,7 +5,6 @@
  *
  * Thread: no locking; it belongs to one thread at a time.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

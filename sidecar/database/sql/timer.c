@@ -15,7 +15,7 @@ static const char *const outcomes[] = {"none", "running", "ended", "killed", "un
 
 bool timer_decode(const struct table *t, size_t row, struct timer_row *ret)
 {
-    *ret = (struct timer_row){0};
+    *ret = (struct timer_row){};
     utf8_copy(ret->name, sizeof ret->name, table_text(t, row, NAME));
     utf8_copy(ret->job, sizeof ret->job, table_text(t, row, JOB));
     for (size_t i = 0; i < ARRAY_SIZE(outcomes); i++)

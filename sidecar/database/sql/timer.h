@@ -1,6 +1,5 @@
 #pragma once
 /* The table `timer`: the last run of each timer (R37). Times are wall times in ms; 0: none. Pure. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "database/sql/table.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The versions of the schema and of the server. Thread: any. */
-#include <stdbool.h>
 
 /*
  * The version of the tables. Every released sidecar refuses any other number. So it never changes, and tables

@@ -262,7 +262,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     }
     if (!tracked_unit_needs_handover(l)) /* an old answer says nothing about the next failure */
-        l->host = (struct lease_host_question){0};
+        l->host = (struct lease_host_question){};
     lease_start_check_if_due(l, out);
     record_good_start(l);
     send_renewal_if_due(l, out);

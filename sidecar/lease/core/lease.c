@@ -72,7 +72,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     l->role_since_fast_ns = l->now.fast_ns;
     l->restart.requested = l->restart.forced = false;
     l->sync.task = LEASE_SYNC_NONE;
-    l->host = (struct lease_host_question){0};
+    l->host = (struct lease_host_question){};
     lease_emit_note(l, out, LEASE_NOTE_ROLE, reason);
     out->list[out->count - 1].note.from = from;
 }
@@ -93,8 +93,8 @@ void lease_clear_holding(struct lease *l)
     l->sync.used = false;
     memset(l->handover.target, 0, sizeof l->handover.target);
     memset(&l->hold, 0, sizeof l->hold);
-    l->stall = (struct lease_stall){0};
-    l->bond = (struct lease_bond){0};
+    l->stall = (struct lease_stall){};
+    l->bond = (struct lease_bond){};
     node_list_drop(l);
 }
 

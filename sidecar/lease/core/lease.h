@@ -28,7 +28,6 @@
  *
  * Thread: any, but one at a time.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -234,4 +233,4 @@ const char *lease_write_name(enum lease_write kind);
 const char *lease_result_name(enum lease_result result);
 
 /* Supplied by the program: an invariant of the core does not hold. Must not return. */
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line);
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line);

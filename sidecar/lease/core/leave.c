@@ -185,7 +185,7 @@ bool leave_start_to_others(const struct lease *l)
 /* R18.13: the synced files could not be stored, so the controller starts again on this host. */
 static void cancel_handover(struct lease *l)
 {
-    l->handover = (struct lease_handover){0};
+    l->handover = (struct lease_handover){};
     l->reason = LEASE_REASON_SYNC;
     l->restart.wanted = true;
     l->restart.due_fast_ns = l->now.fast_ns;

@@ -3,7 +3,6 @@
  * Events (from the shell to the core), commands (the other way), and the values in both. Their rules are in
  * lease.h.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -28,7 +28,7 @@ static void set_survey_result(struct lease *l, const struct lease_node_list *nod
 static void use_node_list(struct lease *l, const struct lease_node_list *node_list)
 {
     if (l->probe.pulse && !node_list_equal(&l->node_list, node_list))
-        l->probe = (struct lease_probe){0};
+        l->probe = (struct lease_probe){};
     l->node_list = *node_list;
 }
 
@@ -47,7 +47,7 @@ void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 
 void node_list_drop(struct lease *l)
 {
-    use_node_list(l, &(struct lease_node_list){0});
+    use_node_list(l, &(struct lease_node_list){});
 }
 
 /*
@@ -58,7 +58,7 @@ void node_list_drop(struct lease *l)
 void node_list_drop_with_survey(struct lease *l)
 {
     node_list_drop(l);
-    set_survey_result(l, &(struct lease_node_list){0});
+    set_survey_result(l, &(struct lease_node_list){});
 }
 
 /*
@@ -70,7 +70,7 @@ static struct lease_node_list renumber(const struct lease_node_list *old, const 
     struct lease_node_list node_list = {.view = old->view};
 
     if ((old->endpoints & ~e->endpoints.kept) != 0)
-        return (struct lease_node_list){0};
+        return (struct lease_node_list){};
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++) {
         uint32_t index = (uint32_t)(e->endpoints.indexes >> i * LEASE_INDEX_BITS) % LEASE_ENDPOINTS_MAX;
 
@@ -91,7 +91,7 @@ void node_list_apply_endpoints(struct lease *l, const struct lease_event *e)
     l->config.endpoint_count = (uint32_t)min_u64(e->endpoints.count, LEASE_ENDPOINTS_MAX);
     l->node_list = renumber(&l->node_list, e);
     l->survey = (struct lease_survey){.result = renumber(&l->survey.result, e)};
-    l->probe = (struct lease_probe){0};
+    l->probe = (struct lease_probe){};
 }
 
 /* Returns the probe's id. */
@@ -114,13 +114,13 @@ void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t 
 
     l->probe =
         (struct lease_probe){.id = id, .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
-    l->survey.partial = (struct lease_node_list){0};
+    l->survey.partial = (struct lease_node_list){};
 }
 
 /* Gives up the running survey, and makes the next one due. */
 void node_list_survey_anew(struct lease *l)
 {
-    l->probe = (struct lease_probe){0};
+    l->probe = (struct lease_probe){};
     l->survey.sent_fast_ns = 0;
 }
 
@@ -128,9 +128,9 @@ static void end_survey(struct lease *l, bool complete)
 {
     if (!complete && l->survey.result.endpoints != 0)
         l->survey.sent_fast_ns = 0; /* the survey asked only the known nodes: ask all endpoints now */
-    set_survey_result(l, complete ? &l->survey.partial : &(struct lease_node_list){0});
-    l->survey.partial = (struct lease_node_list){0};
-    l->probe = (struct lease_probe){0};
+    set_survey_result(l, complete ? &l->survey.partial : &(struct lease_node_list){});
+    l->survey.partial = (struct lease_node_list){};
+    l->probe = (struct lease_probe){};
 }
 
 /* Returns the number of different nodes. Two endpoints may lead to one node, as behind a proxy. */
@@ -200,7 +200,7 @@ void node_list_expire_probe(struct lease *l)
         return;
     if (!l->probe.pulse)
         end_survey(l, false);
-    l->probe = (struct lease_probe){0};
+    l->probe = (struct lease_probe){};
 }
 
 /* Will we probably take the lease soon? We then survey early, so that the survey's logins cause no delay. */

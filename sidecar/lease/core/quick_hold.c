@@ -114,7 +114,7 @@ void quick_apply_confirmed_write(struct lease *l, const struct lease_op *op, boo
     if (quick_is_bound(l) && !is_retry) {
         l->bond.quick_deadline_ns = max_u64(l->bond.quick_deadline_ns, quick_end_ns(l, op->sent_fast_ns));
         if (op->wanted.offer.ttl_ms == 0 && !quick_may_offer(l))
-            l->bond = (struct lease_bond){0};
+            l->bond = (struct lease_bond){};
     }
     quick_limit_deadline(l);
 }

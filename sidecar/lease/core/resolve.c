@@ -99,7 +99,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
     l->row.epoch_table = op->wanted.version.epoch;
-    l->pulse = (struct lease_pulse_watch){0};
+    l->pulse = (struct lease_pulse_watch){};
     l->watch.row_known = true;
     l->watch.row_missing = false;
     watch_set_held_ttl(l, (uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS);
@@ -172,7 +172,7 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
             l->row.stopped = stopped;
             l->watch.since_slow_ns = l->now.slow_ns;
             l->watch.may_lack_commits = false;
-            l->pulse = (struct lease_pulse_watch){0};
+            l->pulse = (struct lease_pulse_watch){};
             quick_watch_restart(l);
             handle_release(l, out);
         } else {

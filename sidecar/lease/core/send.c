@@ -127,7 +127,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
 {
     bool claim = is_claim(kind);
     struct lease_version expected = claim ? l->claim.expected : l->own;
-    struct lease_row wanted = {0};
+    struct lease_row wanted = {};
 
     fill_wanted_row(l, kind, &expected, &wanted);
     uint64_t ttl_ns = (uint64_t)wanted.ttl_ms * LEASE_NS_PER_MS;

@@ -104,7 +104,7 @@ void stall_apply_round_result(struct lease *l, const struct lease_event *e, stru
         return; /* wait for all nodes: a follower may read from the one that has not answered */
     if (good && stall_may_pulse(l))
         apply_good_round(l, out);
-    l->probe = (struct lease_probe){0};
+    l->probe = (struct lease_probe){};
 }
 
 void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)

@@ -9,7 +9,6 @@
  *
  * R, D, K and M stand for the fields of struct lease_timing that are labelled so.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LEASE_NS_PER_MS UINT64_C(1000000)

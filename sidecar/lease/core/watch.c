@@ -275,7 +275,7 @@ static void track_pulse(struct lease *l, const struct lease_event *e, const stru
     bool comparable = same_row && same_server && row->pulse != 0 && l->row.pulse != 0;
 
     if (!same_row)
-        *watch = (struct lease_pulse_watch){0};
+        *watch = (struct lease_pulse_watch){};
     /*
      * A row whose mark for pulses was removed by hand still counts as marked: its holder may rely on a pulse.
      */

@@ -4,7 +4,6 @@
  * sidecar reads it. It holds the boot id and CLOCK_BOOTTIME in nanoseconds, and then the flags unless they
  * are 0. A request is used only once, in the same boot, and within three minutes.
  */
-#include <stdbool.h>
 
 enum adoption_flags {
     ADOPTION_GRACEFUL = 1 << 0, /* after a refusal before the claim, the stop gets stop_timeout (R14.7) */

@@ -42,7 +42,7 @@ int leader_file_read(const char *path, struct leader_times *ret)
         return -errno;
     for (unsigned i = 0; i < READ_TRIES; i++) {
         struct flock lock = {.l_type = F_RDLCK};
-        struct record record = {0};
+        struct record record = {};
         ssize_t size = pread(fd, &record, sizeof record, 0);
 
         if (size < 0 || fcntl(fd, F_GETLK, &lock) < 0)

@@ -4,7 +4,6 @@
  * member leads, and the reader compares that with the clock. The file is valid only while the sidecar holds a
  * lock on it, so a dead sidecar never looks like a leader.
  */
-#include <stdbool.h>
 
 #include "util/clocks.h"
 

@@ -75,7 +75,7 @@ static bool hash_network_cards(const char *sys, uint64_t *h)
 
 struct machine_fingerprint machine_read_fingerprint(const char *sys, const char *dir)
 {
-    struct machine_fingerprint fingerprint = {0};
+    struct machine_fingerprint fingerprint = {};
     uint64_t h = HASH_INIT;
     struct stat st;
 

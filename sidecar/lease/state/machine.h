@@ -6,7 +6,6 @@
  * disk copy or restored backup has the same state file. So each nonce carries a fingerprint of the host that
  * made it. The fingerprint comes from data that a disk copy does not include.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lease/core/lease.h"

@@ -105,7 +105,7 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
                  char ret_boot[CLOCKS_BOOT_ID_SIZE])
 {
     char copy[STATE_TEXT_MAX], encoded[STATE_TEXT_MAX], nonce[2 * LEASE_NONCE_SIZE + 1];
-    struct state_record r = {0};
+    struct state_record r = {};
 
     if (length >= sizeof copy)
         return classify_undecodable(text, length);

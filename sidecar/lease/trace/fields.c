@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +11,7 @@
 #include "util/parse.h"
 
 #define VALUE_MAX (21 * LEASE_ENDPOINTS_MAX) /* the longest FIELD_NODES */
-_Static_assert(VALUE_MAX >= 3 * LEASE_NAME_MAX, "a name fits with every byte escaped");
+static_assert(VALUE_MAX >= 3 * LEASE_NAME_MAX, "a name fits with every byte escaped");
 
 /* Prints the exact value, without trailing zeros. */
 void fields_print_ns(struct strbuf *line, uint64_t ns)
@@ -118,7 +119,7 @@ static bool parse_seconds(char *text, size_t length, uint64_t *ret_ns)
         return false;
     for (size_t i = decimals ? strlen(decimals) : 0; i < 9; i++)
         part *= 10;
-    return !__builtin_mul_overflow(whole, NS_PER_S, &whole) && !__builtin_add_overflow(whole, part, ret_ns);
+    return !ckd_mul(&whole, whole, NS_PER_S) && !ckd_add(ret_ns, whole, part);
 }
 
 static bool parse_escaped_name(const char *text, char *ret)

@@ -198,7 +198,7 @@ static int write_buffer(struct trace_writer *w, const struct buffer *b, struct t
     }
     if (r == 0)
         r = append(w, b->text + split, b->length - split);
-    *ret_lost = (struct trace_loss){0};
+    *ret_lost = (struct trace_loss){};
     if (r < 0)
         trace_count_loss(b->text + done, b->length - done, ret_lost);
     return r;

@@ -42,7 +42,7 @@ const char *floating_ip_parse(const char *text, struct floating_ip *ret)
     char address[64], keyword[8], name[64] = "", rest;
     int words = sscanf(text, "%63s %7s %63s %c", address, keyword, name, &rest);
 
-    *ret = (struct floating_ip){0};
+    *ret = (struct floating_ip){};
     if (words != 1 && (words != 3 || strcmp(keyword, "dev") != 0))
         return NOT_AN_ADDRESS;
     if (address_parse(address, &ret->address))

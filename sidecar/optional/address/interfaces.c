@@ -70,7 +70,7 @@ int interfaces_read(struct interfaces *ret)
     struct ifaddrs *entries;
     size_t capacity = 1;
 
-    *ret = (struct interfaces){0};
+    *ret = (struct interfaces){};
     if (getifaddrs(&entries) < 0)
         return -errno;
     for (const struct ifaddrs *e = entries; e; e = e->ifa_next)
@@ -92,7 +92,7 @@ void interfaces_deinit(struct interfaces *host)
 {
     free(host->list);
     free(host->addresses);
-    *host = (struct interfaces){0};
+    *host = (struct interfaces){};
 }
 
 /* ---------------------------------------------------------------- changes */
@@ -127,7 +127,7 @@ static int send_request(const struct address_request *request)
     struct {
         struct nlmsghdr header;
         struct nlmsgerr body;
-    } answer = {0};
+    } answer = {};
 
     if (fd < 0 || send(fd, request, request->header.nlmsg_len, 0) < 0 ||
         recv(fd, &answer, sizeof answer, MSG_DONTWAIT) < 0)
@@ -189,7 +189,7 @@ int interfaces_remove_address(const struct address *address)
  */
 bool interfaces_may_change(void)
 {
-    static const struct interface none = {0};
+    static const struct interface none = {};
 
     return delete_address(&(struct interface_address){&none, {.family = AF_INET}}) != -EPERM;
 }

@@ -158,7 +158,7 @@ int neighbour_listen(int family)
         BPF_STMT(BPF_RET, 0),
     };
     const struct sock_fprog filter = {ARRAY_SIZE(code), code};
-    const struct sockaddr_ll all_links = broadcast_on(&(struct interface){0}, family);
+    const struct sockaddr_ll all_links = broadcast_on(&(struct interface){}, family);
     _cleanup_(closep) int fd = neighbour_open();
 
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) < 0 ||
@@ -173,8 +173,8 @@ int neighbour_listen(int family)
  */
 bool neighbour_receive(int fd, struct neighbour_answer *ret)
 {
-    union packet p = {0};
-    struct sockaddr_ll from = {0};
+    union packet p = {};
+    struct sockaddr_ll from = {};
 
     if (recvfrom(fd, &p, sizeof p, 0, (struct sockaddr *)&from, &(socklen_t){sizeof from}) < 0)
         return false;
@@ -215,8 +215,8 @@ static bool await_claim(int fd, const struct address *a, uint64_t until_ns,
                         char ret_mac[NEIGHBOUR_MAC_TEXT_SIZE])
 {
     for (uint64_t left_ns; (left_ns = clocks_until_ns(until_ns)) > 0;) {
-        union packet p = {0};
-        struct sockaddr_ll from = {0};
+        union packet p = {};
+        struct sockaddr_ll from = {};
 
         poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)(left_ns / NS_PER_MS) + 1);
         if (recvfrom(fd, &p, sizeof p, 0, (struct sockaddr *)&from, &(socklen_t){sizeof from}) < 0 ||

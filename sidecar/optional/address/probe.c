@@ -29,7 +29,7 @@ void probes_begin_pass(struct probes *all)
 
     for (struct probe *p = all->list; p < all->list + ARRAY_SIZE(all->list); p++) {
         if (!p->advanced)
-            *p = (struct probe){0};
+            *p = (struct probe){};
         p->advanced = false;
     }
     for (size_t i = 0; i < ARRAY_SIZE(all->fds); i++)

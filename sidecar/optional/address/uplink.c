@@ -68,7 +68,7 @@ static void add_gateways(const struct interface *interface, int family, struct n
  */
 static void read_gateways_if_due(struct uplink *u, const struct interface *interface)
 {
-    struct neighbour_list found = {0};
+    struct neighbour_list found = {};
 
     if (clocks_until_ns(u->read_gateways_at_ns) > 0)
         return;
@@ -104,7 +104,7 @@ static const struct interface_address *find_sender(const struct uplink_facts *f,
 
 static const struct interface *interface_of(const struct uplink_facts *f, size_t i)
 {
-    struct problem ignored = {0};
+    struct problem ignored = {};
     const struct interface *found = floating_ip_choose_interface(&f->ips->list[i], f->ips, f->host, &ignored);
 
     return found && found->ethernet ? found : NULL;
@@ -254,7 +254,7 @@ static void watch_address(struct uplinks *all, const struct uplink_facts *f, siz
     while (first < i && interface_of(f, first) != interface)
         first++;
     if (!interface || first < i)
-        all->list[i] = (struct uplink){0};
+        all->list[i] = (struct uplink){};
     else
         end_round_and_ask(all, &all->list[i], f, interface);
     if (all->list[first].answers >= ROUNDS_IN_A_ROW)

@@ -1,6 +1,5 @@
 #pragma once
 /* When a leader hands over because its neighbours do not answer (R27). Pure. */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* One comparison of the leader with the follower that would take over. */

@@ -80,7 +80,7 @@ bool acl_format(struct acl_item *items, size_t count, char ret[ACL_TEXT_SIZE])
 
 bool acl_is_valid(const char *text, bool of_directory)
 {
-    struct acl_item item, last = {0};
+    struct acl_item item, last = {};
     unsigned access = 0, defaults = 0, needed = ACL_TAG_OWNER | ACL_TAG_OWNING_GROUP | ACL_TAG_OTHER;
 
     for (; acl_next(&text, &item); last = item) {

@@ -31,7 +31,7 @@ static void decay(struct busiest *b, uint64_t hour)
  */
 static void add_bytes(struct busiest *b, const char *path, uint64_t bytes)
 {
-    struct busiest_file file = {0}, *slot = b->files;
+    struct busiest_file file = {}, *slot = b->files;
     size_t length = strlen(path);
 
     utf8_copy(file.path, sizeof file.path,
@@ -86,10 +86,10 @@ size_t busiest_seal(const struct busiest *b, const struct seal_key *key, uint8_t
 
 void busiest_open(const struct seal_key *key, const void *sealed, size_t size, struct busiest *ret)
 {
-    uint8_t plain[BUSIEST_SEALED_MAX] = {0}; /* the zeros terminate the name */
+    uint8_t plain[BUSIEST_SEALED_MAX] = {}; /* the zeros terminate the name */
     struct wire w = {.data = plain, .size = sizeof plain};
 
-    *ret = (struct busiest){0};
+    *ret = (struct busiest){};
     if (size > BUSIEST_SEALED_MAX || !seal_open(key, SEAL_BUSIEST, NULL, sealed, size, plain))
         return;
     ret->hour = wire_get(&w, 8);

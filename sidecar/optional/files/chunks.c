@@ -75,7 +75,7 @@ void chunks_deinit(struct chunks *chunks)
         free(block);
     }
     free(chunks->slots);
-    *chunks = (struct chunks){0};
+    *chunks = (struct chunks){};
     /* free() alone returns no memory from the middle of the heap to the kernel. */
     if (large)
         malloc_trim(0);

@@ -20,7 +20,7 @@ static void on_hazard(void *userdata, const struct disk_hazard *hazard)
 
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap)
 {
-    struct sync_gap found = {0};
+    struct sync_gap found = {};
     struct problem ignored; /* the scan reports the same failure */
 
     if (disk_find_hazards(settings, on_hazard, &found, &ignored) == SYNC_OK || found.text[SYNC_GAP_LINK][0] ||
@@ -47,7 +47,7 @@ void gaps_find_in_head(const struct disk_settings *settings, const struct manife
                            stored = disk_list_of(head->excludes, head->exclude_count);
     const char *only_here = NULL, *dropped = NULL;
 
-    *ret = (struct sync_gap){0};
+    *ret = (struct sync_gap){};
     for (size_t i = 0; !dropped && i < own.count; i++)
         if (disk_list_find(stored, own.items[i]) < 0) {
             only_here = own.items[i];

@@ -21,7 +21,7 @@ bool sync_position_before(struct sync_position a, struct sync_position b)
 
 struct sync_position sync_lineage_end(const struct sync_lineage *l)
 {
-    return l->count > 0 ? l->last[l->count - 1] : (struct sync_position){0};
+    return l->count > 0 ? l->last[l->count - 1] : (struct sync_position){};
 }
 
 uint32_t sync_writer_of(struct sync_id host)
@@ -138,7 +138,7 @@ bool sync_head_decode(const uint8_t *data, size_t size, struct sync_head *ret)
 {
     struct wire w = begin_reading(data, size);
 
-    *ret = (struct sync_head){0};
+    *ret = (struct sync_head){};
     wire_get_bytes(&w, &ret->owner, SYNC_ID_SIZE);
     wire_get_bytes(&w, &ret->root, SYNC_ID_SIZE);
     ret->proven = wire_get(&w, 8);
@@ -171,7 +171,7 @@ bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *re
 {
     struct wire w = begin_reading(data, size);
 
-    *ret = (struct sync_record){0};
+    *ret = (struct sync_record){};
     wire_get_bytes(&w, &ret->host, SYNC_ID_SIZE);
     ret->machine = wire_get(&w, 8);
     get_position(&w, &ret->sent);
@@ -212,7 +212,7 @@ bool sync_restore_decode(const uint8_t *data, size_t size, struct sync_restore *
     ret->epoch = wire_get(&w, 8);
     ret->number = wire_get(&w, 8);
     wire_get_bytes(&w, &ret->root, SYNC_ID_SIZE);
-    for (ret->only = (struct sync_selection){0}; w.at < size && ret->only.count < SYNC_SELECTION_MAX;)
+    for (ret->only = (struct sync_selection){}; w.at < size && ret->only.count < SYNC_SELECTION_MAX;)
         ret->only.digests[ret->only.count++] = wire_get(&w, 8);
     return wire_done(&w);
 }

@@ -114,7 +114,7 @@ enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, s
     size_t size = 0;
     int r = fsio_read(path, text, sizeof text, &size);
 
-    *ret = (struct sync_seed){0};
+    *ret = (struct sync_seed){};
     if (r == -ENOENT || r == -ENOTDIR || (r == 0 && size == 0))
         return SYNC_OK;
     if (r < 0 && r != -EFBIG)
@@ -165,7 +165,7 @@ enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *
 enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *problem)
 {
     _cleanup_(closep) int lock_fd = -1;
-    struct sync_seed seed = {0};
+    struct sync_seed seed = {};
     enum sync_result r = lock_seed(state_dir, &lock_fd, problem);
 
     if (r == SYNC_OK)

@@ -96,7 +96,7 @@ void manifest_deinit(struct manifest *manifest)
     free(manifest->excludes);
     free(manifest->entries);
     chunks_deinit(&manifest->pages);
-    *manifest = (struct manifest){0};
+    *manifest = (struct manifest){};
 }
 
 static bool insert_text(char ***list, size_t *count, const char *text)

@@ -142,7 +142,7 @@ static void add_chunk(struct encoder *e, const struct wire *w, struct sync_id *r
 
 static void end_page(struct encoder *e)
 {
-    struct sync_id id = {0};
+    struct sync_id id = {};
 
     if (e->page.at == 0)
         return;
@@ -365,7 +365,7 @@ static enum sync_result parse_page(const struct chunk *page, struct manifest *m,
 /* One id must not stand for chunks of two sizes. */
 static enum sync_result check_chunk_sizes(const struct manifest *m, struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks all = {0};
+    _cleanup_(chunks_deinit) struct chunks all = {};
 
     if (!manifest_list_chunks(m, &all))
         return sync_no_memory(problem);
@@ -465,7 +465,7 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
     r = load_pages(&l, w, (size_t)count);
     if (r == SYNC_OK) {
         *ret = manifest;
-        manifest = (struct manifest){0};
+        manifest = (struct manifest){};
     }
     return r;
 }

@@ -8,10 +8,10 @@
 
 #define NAMED_MAX 3
 
-_Static_assert(SYNC_TEXT_SIZE <= PROBLEM_TEXT_SIZE, "a problem must hold the texts of file sync");
+static_assert(SYNC_TEXT_SIZE <= PROBLEM_TEXT_SIZE, "a problem must hold the texts of file sync");
 
-__attribute__((format(printf, 3, 0))) static void describe(struct problem *problem, const char *remedy,
-                                                           const char *format, va_list args)
+[[gnu::format(printf, 3, 0)]] static void describe(struct problem *problem, const char *remedy,
+                                                   const char *format, va_list args)
 {
     char text[2 * SYNC_TEXT_SIZE]; /* utf8_copy() cuts it between two characters */
 

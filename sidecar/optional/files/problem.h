@@ -8,12 +8,12 @@
 #include "optional/files/types.h"
 
 /* Fills @problem. Unprintable bytes become '?'. */
-__attribute__((format(printf, 3, 4))) void sync_describe(struct problem *problem, const char *remedy,
-                                                         const char *format, ...);
+[[gnu::format(printf, 3, 4)]] void sync_describe(struct problem *problem, const char *remedy,
+                                                 const char *format, ...);
 
 /* Like sync_describe(), and returns SYNC_FAILED. */
-__attribute__((format(printf, 3, 4))) enum sync_result sync_fail(struct problem *problem, const char *remedy,
-                                                                 const char *format, ...);
+[[gnu::format(printf, 3, 4)]] enum sync_result sync_fail(struct problem *problem, const char *remedy,
+                                                         const char *format, ...);
 
 static inline enum sync_result sync_no_memory(struct problem *problem)
 {

@@ -119,7 +119,7 @@ static struct sync_step stage(const struct sync_protocol *p)
         .kind = SYNC_STAGE,
         .epoch = p->order.epoch,
         .root = t->restoring ? p->stored.restore.root : p->stored.head.root,
-        .only = t->restoring ? p->stored.restore.only : (struct sync_selection){0},
+        .only = t->restoring ? p->stored.restore.only : (struct sync_selection){},
         .paths = t->restoring && t->head_damaged ? SYNC_PATHS_OF_STAGED : SYNC_PATHS_OF_HEAD,
         .backup_all = t->plan == SYNC_PLAN_APPLY && (newly_forked(p) || t->head_damaged)};
 }
@@ -266,7 +266,7 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
                                   .epoch = sync_lineage_end(&r->stored).epoch,
                                   .backup_all = newly_forked(p)};
     p->unstored_since_ns = p->blocked_since_ns = p->scan.change_ns = 0;
-    p->problem = (struct problem){0};
+    p->problem = (struct problem){};
     return NOTHING;
 }
 

@@ -114,7 +114,7 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (!starts_fail(p) || !only_failed_starts_followed(p))
         e->touched = e->extra_tries = 0;
     if (!starts_fail(p) || (plan != SYNC_PLAN_APPLY && plan != SYNC_PLAN_KEEP))
-        e->suspects = (struct sync_suspects){0};
+        e->suspects = (struct sync_suspects){};
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
     /* `files seed` also asks for a start here at once: that request expires if another member leads first. */
     e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
@@ -190,7 +190,7 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
         e->digest = o->edits.digest;
         e->names = o->edits.names;
         e->named_digest = o->edits.named_digest;
-        e->problem = (struct problem){0};
+        e->problem = (struct problem){};
     } else if (e->changed) {
         e->problem = o->problem;
         if (failing && e->failing && p->record.keeps)

@@ -53,7 +53,7 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_sync_order *
 
     if (new_task || interrupted || (order->epoch != 0 && order->epoch != p->order.epoch)) {
         start_over(p);
-        p->start = (struct sync_start){0};
+        p->start = (struct sync_start){};
         p->flush_ns =
             new_task && order->task != LEASE_SYNC_PREPARE ? now_ns : max_u64(p->request_ns, p->capture_ns);
     }
@@ -328,7 +328,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     if (step->head.proven == p->candidate || step->seeds)
         p->candidate = 0;
     if (step->ends_restore)
-        p->stored.restore = (struct sync_restore){0};
+        p->stored.restore = (struct sync_restore){};
     p->stored.head = step->head;
     p->stored.state = SYNC_HEAD_VALID;
     p->stored.closed = p->regression_noted = false;
@@ -358,7 +358,7 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         p->save_problem = no_problem;
         break;
     case SYNC_DROP_SEED:
-        p->seed = (struct sync_seed){0};
+        p->seed = (struct sync_seed){};
         p->save_problem = no_problem;
         break;
     case SYNC_CHECK_OWN:

@@ -29,7 +29,7 @@ void protocol_set_package(struct sync_protocol *p, enum sync_package package, ui
     if (r->withheld && package == SYNC_PACKAGE_NONE && p->order.healthy) {
         r->withheld = r->captured = false;
         p->record_dirty = true;
-        p->problem = (struct problem){0};
+        p->problem = (struct problem){};
         p->scan.due_ns = 0;
     }
 }
@@ -66,9 +66,9 @@ bool protocol_withholds_without_loss(const struct sync_protocol *p)
 void protocol_skip_push(struct sync_protocol *p)
 {
     p->scan.fresh = false;
-    p->scan.root = (struct sync_id){0};
+    p->scan.root = (struct sync_id){};
     p->scan.first_ns = p->scan.change_ns = p->scan.due_ns = p->unstored_since_ns = p->blocked_since_ns = 0;
-    p->problem = (struct problem){0};
+    p->problem = (struct problem){};
     protocol_end_flush(p, true);
 }
 

@@ -183,7 +183,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
         return scan_again(p, c->rested_ns);
     }
     c->first_ns = c->began_ns;
-    c->tries = (struct sync_tries){0};
+    c->tries = (struct sync_tries){};
     return try_again(p);
 }
 

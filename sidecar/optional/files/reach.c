@@ -126,7 +126,7 @@ static bool user_gains(const struct reach *reach, uint32_t uid, const struct ids
 
 bool reach_grows(const struct reach *reach)
 {
-    struct ids users = {{UNNAMED_USER}, 1}, groups = {0};
+    struct ids users = {{UNNAMED_USER}, 1}, groups = {};
     bool fits = add_names(&users, &groups, reach->path), differs = false;
 
     for (const struct reach_level *l = reach->levels; l < reach->levels + reach->count; l++) {

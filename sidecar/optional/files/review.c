@@ -64,8 +64,8 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
 void review_access(const struct disk_settings *settings, const struct manifest *manifest,
                    struct review *review)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
     struct reviewer r = {.review = review, .tree = &tree, .owners = &owners};
     const struct disk disk = {.settings = *settings};
     const char *paths[SYNC_PATHS_MAX];

@@ -17,7 +17,7 @@
 #define TAG_SIZE   16
 #define HASH_SIZE  32
 
-_Static_assert(NONCE_SIZE + TAG_SIZE == SEAL_OVERHEAD, "the overhead is the nonce and the tag");
+static_assert(NONCE_SIZE + TAG_SIZE == SEAL_OVERHEAD, "the overhead is the nonce and the tag");
 
 static bool keyed_hash(const void *key, size_t key_size, const void *data, size_t size, uint8_t *ret,
                        size_t ret_size)
@@ -63,7 +63,7 @@ static void cipher_freep(EVP_CIPHER_CTX **cipher)
 static bool begin(EVP_CIPHER_CTX *cipher, const struct seal_key *key, enum seal_kind kind,
                   const struct sync_id *id, const uint8_t *nonce, bool encrypt)
 {
-    uint8_t bound[1 + SYNC_ID_SIZE] = {0};
+    uint8_t bound[1 + SYNC_ID_SIZE] = {};
     int length;
 
     bound[0] = (uint8_t)kind;

@@ -97,7 +97,7 @@ static bool copy_parents(struct manifest *into, const struct manifest *from)
 enum sync_result selection_merge(const struct sync_selection *s, const struct manifest *head,
                                  struct manifest *older, struct problem *problem)
 {
-    _cleanup_(manifest_deinit) struct manifest merged = {0};
+    _cleanup_(manifest_deinit) struct manifest merged = {};
     enum sync_result r =
         copy_scope(&merged, head) && copy_parents(&merged, head) && copy_parents(&merged, older)
             ? SYNC_OK
@@ -123,6 +123,6 @@ enum sync_result selection_merge(const struct sync_selection *s, const struct ma
         return r;
     manifest_deinit(older);
     *older = merged;
-    merged = (struct manifest){0};
+    merged = (struct manifest){};
     return SYNC_OK;
 }

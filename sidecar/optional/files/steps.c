@@ -31,7 +31,7 @@ static enum sync_result load_manifest(struct steps *s, const struct sync_id *roo
 {
     const struct chunk_source source = store_source(&s->store);
     bool scanned = sync_id_equal(&s->scan.manifest.root, root);
-    struct manifest loaded = {0};
+    struct manifest loaded = {};
 
     if (sync_id_equal(&manifest->root, root))
         return SYNC_OK;
@@ -90,7 +90,7 @@ static enum sync_result require_configured(const struct steps *s, const struct m
  */
 static enum sync_result list_sound_chunks(struct steps *s, struct problem *problem)
 {
-    struct chunks sound = {0};
+    struct chunks sound = {};
     enum sync_result r = store_list_chunks(&s->store, problem);
 
     if (r != SYNC_OK || s->damaged.count == 0)
@@ -111,7 +111,7 @@ static enum sync_result list_sound_chunks(struct steps *s, struct problem *probl
 static enum sync_result check_unselected(struct steps *s, const struct sync_selection *only,
                                          struct problem *problem)
 {
-    const char *selected[SYNC_PATHS_MAX] = {0};
+    const char *selected[SYNC_PATHS_MAX] = {};
     size_t count = 0;
 
     for (size_t i = 0; i < s->paths.count; i++)
@@ -180,7 +180,7 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
         return r;
     o->root = m->root;
     o->unsteady = s->scan.unsteady;
-    o->pause = step->pause ? s->pause : (struct sync_pause){0};
+    o->pause = step->pause ? s->pause : (struct sync_pause){};
     /*
      * The controller was paused for this scan. If files change even then, the protocol concludes that another
      * program writes them. But here the changed entry was read outside the pause, so the controller may have
@@ -197,7 +197,7 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
          * Make the next remember_scan() write even if the files are unchanged. That call also records on
          * which mount the files lie, and an operator may have run `files seed` because the mount has changed.
          */
-        s->remembered = (struct sync_id){0};
+        s->remembered = (struct sync_id){};
     else if (o->new_bytes == 0 && sync_id_equal(&m->root, &s->store.stored.head.root))
         remember_scan(s);
     return SYNC_OK;
@@ -329,7 +329,7 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
     if (r == SYNC_OK)
         r = disk_stage(s->disk, manifest, paths.list, &source,
                        (struct disk_backup){step->epoch, step->backup_all}, &changes, &s->kept, &o->problem);
-    s->remembered = (struct sync_id){0};
+    s->remembered = (struct sync_id){};
     o->changes = changes > 0;
     return r == SYNC_OK ? describe_if_torn(s, is_head, &o->problem) : r;
 }
@@ -338,7 +338,7 @@ static enum sync_result set_aside(struct steps *s, const struct sync_step *step,
 {
     enum sync_result r = load_head(s, problem);
 
-    s->remembered = (struct sync_id){0};
+    s->remembered = (struct sync_id){};
     return r != SYNC_OK
                ? r
                : disk_set_aside(s->disk, &s->head, (struct disk_backup){step->epoch, step->backup_all},
@@ -363,7 +363,7 @@ static bool check_file_systems(struct steps *s, enum sync_step_kind kind, const 
     o->result = disk_find_emptied(s->disk, &emptied, &o->problem);
     o->emptied = emptied && !record->emptied;
     if (emptied)
-        s->remembered = (struct sync_id){0};
+        s->remembered = (struct sync_id){};
     if (o->result == SYNC_OK && emptied && record->emptied && kind == SYNC_COMMIT)
         o->result = disk_end_emptied(s->disk, &o->problem);
     return o->result == SYNC_OK && !o->emptied;
@@ -372,8 +372,8 @@ static bool check_file_systems(struct steps *s, enum sync_step_kind kind, const 
 void steps_perform(struct steps *s, struct sync_step *step, const struct sync_record *record,
                    struct sync_outcome *o)
 {
-    *o = (struct sync_outcome){0};
-    s->kept = (struct disk_kept){0};
+    *o = (struct sync_outcome){};
+    s->kept = (struct disk_kept){};
     if (!check_file_systems(s, step->kind, record, o))
         return;
     switch (step->kind) {

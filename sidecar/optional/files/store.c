@@ -68,7 +68,7 @@ static enum sync_result explain_error(struct store *s, const struct blocking_err
 enum sync_result store_run(struct store *s, bool causal, const char *sql, struct table **ret_table,
                            struct problem *problem)
 {
-    struct blocking_error error = {0};
+    struct blocking_error error = {};
 
     blocking_set_timeout(s->db, s->limit_ns);
     int r = ret_table ? blocking_query(s->db, causal, sql, ret_table, &error)
@@ -102,7 +102,7 @@ static enum sync_head_state open_head(const struct store *s, const struct table_
                   cell->size - SEAL_FINGERPRINT_SIZE, plain) &&
         sync_head_decode(plain, cell->size - overhead, ret))
         return SYNC_HEAD_VALID;
-    *ret = (struct sync_head){0};
+    *ret = (struct sync_head){};
     return memcmp(cell->data, s->key->fingerprint, SEAL_FINGERPRINT_SIZE) == 0 ? SYNC_HEAD_DAMAGED
                                                                                : SYNC_HEAD_WRONG_KEY;
 }
@@ -114,7 +114,7 @@ static void open_restore(const struct store *s, const struct table_cell *cell, s
     if (!cell || cell->size > sizeof plain + SEAL_OVERHEAD ||
         !seal_open(s->key, SEAL_RESTORE, NULL, (const uint8_t *)cell->data, cell->size, plain) ||
         !sync_restore_decode(plain, cell->size - SEAL_OVERHEAD, ret))
-        *ret = (struct sync_restore){0};
+        *ret = (struct sync_restore){};
 }
 
 /* A hash of a member's report on its files (its row in file_member); 0: the report is empty. */
@@ -220,7 +220,7 @@ enum sync_result store_read(struct store *s, bool causal, struct problem *proble
     s->files = number_at(t, 0, FILES);
     s->bytes = number_at(t, 0, BYTES);
     s->snapshot_count = number_at(t, 0, SNAPSHOTS);
-    s->members = (struct store_members){0};
+    s->members = (struct store_members){};
     return number_at(t, 0, REPORTS) != 0
                ? read_members(s, table_text(t, 0, HOLDER), table_text(t, 0, OWNER), problem)
                : SYNC_OK;
@@ -263,12 +263,12 @@ static void count_deleted(void *snapshot, enum manifest_change change, const str
 enum sync_result store_count_deletions(struct store *s, struct sync_snapshot *list, size_t count,
                                        struct problem *problem)
 {
-    _cleanup_(manifest_deinit) struct manifest newer = {0};
+    _cleanup_(manifest_deinit) struct manifest newer = {};
     const struct chunk_source source = store_source(s);
     size_t next = count;
 
     for (size_t i = 0; i < count; i++) {
-        struct manifest manifest = {0};
+        struct manifest manifest = {};
         enum sync_result r = list[i].valid
                                  ? manifest_load(&list[i].head.root, &source, &newer, &manifest, problem)
                                  : SYNC_DAMAGED;
@@ -310,7 +310,7 @@ static void add_id(struct strbuf *sql, const struct sync_id *id)
 
 enum sync_result store_list_chunks(struct store *s, struct problem *problem)
 {
-    struct sync_id last = {0};
+    struct sync_id last = {};
     size_t rows = TABLE_ROWS_MAX;
 
     if (s->ids_token == s->token && s->token != 0)
@@ -397,13 +397,13 @@ struct chunk_source store_source(struct store *s)
 enum sync_result store_verify(struct store *s, const struct manifest *manifest, struct chunks *damaged,
                               struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks all = {0};
+    _cleanup_(chunks_deinit) struct chunks all = {};
     enum sync_result r = manifest_list_chunks(manifest, &all) ? SYNC_OK : sync_no_memory(problem);
     uint64_t done = 0;
 
     chunks_sort(&all);
     for (const struct chunk *c = chunks_next(&all, NULL); r == SYNC_OK && c;) {
-        _cleanup_(chunks_deinit) struct chunks found = {0};
+        _cleanup_(chunks_deinit) struct chunks found = {};
         struct sync_id ids[VERIFY_IDS];
         size_t count = 0;
 

@@ -154,9 +154,9 @@ static enum sync_result batch_make_room(struct batch *b, size_t size, struct pro
 static enum sync_result keep_snapshot(struct store *s, const struct sync_id *root, enum retention *retention,
                                       struct manifest *previous, struct chunks *live, struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks needed = {0};
+    _cleanup_(chunks_deinit) struct chunks needed = {};
     const struct chunk_source source = store_source(s);
-    struct manifest manifest = {0};
+    struct manifest manifest = {};
     uint64_t bytes = live->bytes + live->count * STORE_ROW_BYTES;
     enum sync_result r = manifest_load(root, &source, previous, &manifest, problem);
 
@@ -210,7 +210,7 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
                                          struct problem *problem)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
-    _cleanup_(manifest_deinit) struct manifest previous = {0};
+    _cleanup_(manifest_deinit) struct manifest previous = {};
     struct store *s = b->store;
     enum retention retention[SYNC_SNAPSHOTS_MAX], of_head = RETENTION_KEEP;
     size_t count;
@@ -239,7 +239,7 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
  */
 static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *live, struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks left = {0};
+    _cleanup_(chunks_deinit) struct chunks left = {};
     struct store *s = b->store;
     enum sync_result r = store_list_chunks(s, problem);
 
@@ -263,7 +263,7 @@ static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *liv
     }
     chunks_deinit(&s->ids);
     s->ids = left;
-    left = (struct chunks){0};
+    left = (struct chunks){};
     s->snapshot_count = 0; /* unknown until the next read */
     s->table_bytes = s->ids.bytes + s->ids.count * STORE_ROW_BYTES;
     return SYNC_OK;
@@ -276,7 +276,7 @@ bool store_wants_prune(const struct store *s)
 
 enum sync_result store_prune(struct store *s, uint64_t epoch, uint64_t keep, struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks live = {0};
+    _cleanup_(chunks_deinit) struct chunks live = {};
     struct batch *b = batch_new(s, epoch, false);
     enum sync_result r = b ? prune(b, keep, &live, problem) : sync_no_memory(problem);
 
@@ -367,7 +367,7 @@ static enum sync_result describe_snapshot(struct store *s, const struct manifest
 static enum sync_result add_snapshot(struct batch *b, const struct store_commit *commit,
                                      struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks needed = {0}, live = {0};
+    _cleanup_(chunks_deinit) struct chunks needed = {}, live = {};
     struct store *s = b->store;
     uint64_t new_bytes = commit->contents->bytes + commit->manifest->pages.bytes +
                          (commit->contents->count + commit->manifest->pages.count) * 2 * STORE_ROW_BYTES;
@@ -410,7 +410,7 @@ enum sync_result store_commit(struct store *s, const struct store_commit *commit
     s->stored.head = *commit->head;
     s->stored.state = SYNC_HEAD_VALID;
     if (commit->ends_restore)
-        s->stored.restore = (struct sync_restore){0};
+        s->stored.restore = (struct sync_restore){};
     if (commit->manifest) {
         s->snapshot_count++;
         s->files = commit->manifest->files;

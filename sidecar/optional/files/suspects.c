@@ -75,7 +75,7 @@ void suspects_find(const struct manifest *good, const struct manifest *head, str
 {
     struct search s = {.good = good, .head = head, .for_settings = true, .all_listed = true, .found = ret};
 
-    *ret = (struct sync_suspects){0};
+    *ret = (struct sync_suspects){};
     manifest_compare(good, head, add_suspect, &s);
     s.for_settings = false;
     manifest_compare(good, head, add_suspect, &s);

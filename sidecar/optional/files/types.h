@@ -1,7 +1,6 @@
 #pragma once
 /* The values and limits that all parts of file sync share (R18). Pure. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -94,7 +94,7 @@ static void test_stop_just_after_the_answer_is_no_crash(void **state)
 
     stopped_after_answer = spawn(u->id, SLEEPER);
     assert_int_equal(assess(), HEALTH_RUNNING);
-    assert_int_equal(health_read(&(struct manager){0}, u->id, run_dir, &set, &health), 0);
+    assert_int_equal(health_read(&(struct manager){}, u->id, run_dir, &set, &health), 0);
     assert_int_equal(health.state, HEALTH_DEAD);
     assert_int_equal(stop_request_of(u), STOP_REQUESTED_IF_JOB);
 }

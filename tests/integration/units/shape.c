@@ -13,7 +13,7 @@ static struct manager_version systemd_version;
 static enum verdict verdict_with(const char *named, const char *excluded, const char *directory)
 {
     struct shape shape = {.set = &set, .unit_arguments = named, .excluded = excluded};
-    struct manager expired = {0};
+    struct manager expired = {};
 
     inspect_shape(&shape, &expired, directory);
     manager_close(&expired);
@@ -262,7 +262,7 @@ static void test_each_start_command_must_read_the_gate(void **state)
         u->mount_sandbox = rows[i].sandbox;
         enum verdict found = verdict();
 
-        systemd_version = (struct manager_version){0};
+        systemd_version = (struct manager_version){};
         if (found != rows[i].verdict)
             fail_msg("row %zu", i);
     }
@@ -304,7 +304,7 @@ static void test_early_releases_gate_only_the_first_line(void **state)
         u->exec_start_pre = one;
         u->exec_start = two;
         ok = ok && verdict() == rows[i].second_start;
-        systemd_version = (struct manager_version){0};
+        systemd_version = (struct manager_version){};
         if (!ok)
             fail_msg("version \"%s\"", rows[i].version);
     }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-__attribute__((destructor)) static void report_exit(void)
+[[gnu::destructor]] static void report_exit(void)
 {
     if (strcmp(program_invocation_short_name, "galera-lease") == 0)
         fprintf(stderr, "exit handlers run, and OpenSSL %s\n",

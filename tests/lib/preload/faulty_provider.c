@@ -4,7 +4,6 @@
  * trust.
  */
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <unistd.h>
 

@@ -7,7 +7,6 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <spawn.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -76,7 +75,7 @@ int posix_spawn(pid_t *pid, const char *path, const posix_spawn_file_actions_t *
 }
 
 /* " STATUS\n" before this thread's last fork. Only the child knows which hook it will run. */
-static _Thread_local char status_line[16];
+static thread_local char status_line[16];
 
 #if !HAVE_UNDERSCORE_FORK
 pid_t _Fork(void);

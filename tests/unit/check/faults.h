@@ -55,7 +55,7 @@ static void make_unreachable(unsigned error, const char *text)
 {
     for (size_t i = 0; i < facts.node_count; i++)
         make_node_unreachable(i, error, text);
-    facts.database = (struct database_facts){0};
+    facts.database = (struct database_facts){};
 }
 
 static void make_non_primary(size_t i)

@@ -339,7 +339,7 @@ static void test_older_schema_is_only_a_notice(void **state)
     (void)state;
     fixture_reset();
     previous_schema();
-    findings = (struct findings){0};
+    findings = (struct findings){};
     check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");

@@ -189,7 +189,7 @@ static void test_hook_dies_with_its_parent(void **state)
  * Simulates processes that hang in the kernel and cannot be reaped. A tracer that never waits hides their
  * exit from their parent. It attaches to every pid in base_dir/held, and counts them.
  */
-static _Noreturn void trace_without_waiting(atomic_uint *count)
+[[noreturn]] static void trace_without_waiting(atomic_uint *count)
 {
     char path[512], text[4096];
 

@@ -76,8 +76,7 @@ static void test_fingerprint_depends_on_hardware_and_directory(void **state)
 
 static void test_signed_nonce_is_recognised(void **state)
 {
-    struct machine_fingerprint fingerprint = {.known = true, .bytes = {1, 2, 3, 4, 5, 6, 7, 8}},
-                               nothing = {0};
+    struct machine_fingerprint fingerprint = {.known = true, .bytes = {1, 2, 3, 4, 5, 6, 7, 8}}, nothing = {};
     struct lease_nonce nonce = {{0xaa, 0xbb}}, same = nonce;
 
     (void)state;

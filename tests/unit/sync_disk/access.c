@@ -28,7 +28,7 @@ static const char *reviewed(const struct manifest *snapshot, enum review_topic t
 {
     static struct review review;
 
-    review = (struct review){0};
+    review = (struct review){};
     review_access(&t.settings, snapshot, &review);
     return review.topics[topic].reason;
 }

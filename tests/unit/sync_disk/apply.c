@@ -231,7 +231,7 @@ static void test_forbidden_setgid_directory_is_noticed_beforehand(void **state)
 static void use_capability(int capability, bool use)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {0};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};
 
     assert_int_equal(syscall(SYS_capget, &header, data), 0);
     data[0].effective = (data[0].effective & ~CAP_TO_MASK(capability)) | (use ? CAP_TO_MASK(capability) : 0);

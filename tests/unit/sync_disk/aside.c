@@ -98,7 +98,7 @@ static void test_move_leaves_no_problem(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
         shell("%s", hosts[i]);
-        t.problem = (struct problem){0};
+        t.problem = (struct problem){};
         apply(empty);
         assert_has(t.kept.directory, i == 0 ? "moved.7" : ".galera-lease-kept.7");
         assert_string_equal(t.problem.reason, "");

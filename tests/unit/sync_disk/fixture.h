@@ -62,7 +62,7 @@ void sync_paths(struct disk_list names);
 /* Forgets all that the disk knows. */
 void become_another_host(void);
 
-__attribute__((format(printf, 1, 2))) void shell(const char *format, ...);
+[[gnu::format(printf, 1, 2)]] void shell(const char *format, ...);
 void put(const char *path, const char *text);
 void put_random(const char *path, size_t size);
 bool exists(const char *path);

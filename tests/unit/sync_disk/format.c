@@ -54,8 +54,8 @@ static void test_stored_names_and_seals_stay_valid(void **state)
 
 static void test_chunks_gain_only_what_they_lack(void **state)
 {
-    _cleanup_(chunks_deinit) struct chunks chunks = {0};
-    struct sync_id id = {0};
+    _cleanup_(chunks_deinit) struct chunks chunks = {};
+    struct sync_id id = {};
     size_t count = 0;
 
     (void)state;
@@ -77,7 +77,7 @@ static void test_chunks_gain_only_what_they_lack(void **state)
 
 static void test_sorted_chunks_are_still_found(void **state)
 {
-    _cleanup_(chunks_deinit) struct chunks chunks = {0};
+    _cleanup_(chunks_deinit) struct chunks chunks = {};
     const struct chunk *chunk = NULL;
 
     (void)state;
@@ -190,7 +190,7 @@ static void test_first_format_stays_readable(void **state)
 
 static void test_small_change_gives_one_new_page(void **state)
 {
-    _cleanup_(manifest_deinit) struct manifest loaded = {0};
+    _cleanup_(manifest_deinit) struct manifest loaded = {};
 
     (void)state;
     for (int i = 0; i < 500; i++)

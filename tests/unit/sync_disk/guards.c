@@ -9,7 +9,7 @@
 /* Only resolves: a guard that fails must not make this test read the system's directories. */
 static enum sync_result resolve(const char *name)
 {
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
 
     sync_paths(LIST(name));
     return disk_tree_open(t.disk, t.settings.paths, &tree, &t.problem);

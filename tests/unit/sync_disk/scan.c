@@ -68,7 +68,7 @@ static void test_unchanged_file_is_read_and_synced_once(void **state)
 static void test_change_with_the_same_size_and_time_is_seen(void **state)
 {
     const struct timespec times[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
-    struct sync_id last = {0};
+    struct sync_id last = {};
 
     (void)state;
     for (int i = 0; i < 200; i++) {

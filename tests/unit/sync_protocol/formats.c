@@ -41,7 +41,7 @@ static void test_stored_formats_are_fixed(void **state)
 static void test_partial_request_is_longer(void **state)
 {
     static const uint8_t bytes[] = {1, N(1), N(2), ID(3), N(4), N(5)};
-    uint8_t data[SYNC_RESTORE_MAX + 8] = {0};
+    uint8_t data[SYNC_RESTORE_MAX + 8] = {};
     struct sync_restore q;
 
     (void)state;
@@ -56,7 +56,7 @@ static void test_partial_request_is_longer(void **state)
 static void test_other_formats_are_refused(void **state)
 {
     struct sync_head full = {.lineage = {.count = SYNC_LINEAGE_MAX}}, h;
-    uint8_t data[SYNC_HEAD_MAX] = {0};
+    uint8_t data[SYNC_HEAD_MAX] = {};
     size_t size = sync_head_encode(&full, data);
 
     (void)state;
@@ -67,12 +67,12 @@ static void test_other_formats_are_refused(void **state)
     size = sync_head_encode(&full, data);
     data[0]++;
     assert_false(sync_head_decode(data, size, &h));
-    assert_false(sync_head_decode(data, sync_head_encode(&(struct sync_head){0}, data), &h));
+    assert_false(sync_head_decode(data, sync_head_encode(&(struct sync_head){}, data), &h));
 }
 
 static void test_lineage_forgets_the_oldest_starts(void **state)
 {
-    struct sync_lineage l = {0};
+    struct sync_lineage l = {};
 
     (void)state;
     for (uint64_t i = 1; i <= SYNC_LINEAGE_MAX + 1; i++) {
@@ -89,7 +89,7 @@ static void test_lineage_forgets_the_oldest_starts(void **state)
 
 static void test_interrupted_apply_is_an_unfinished_start(void **state)
 {
-    struct lease_saved_state saved = {0};
+    struct lease_saved_state saved = {};
 
     (void)state;
     protocol_amend_saved_state(&(struct sync_record){.ran = true}, &saved);

@@ -109,7 +109,7 @@ static void test_host_is_unfit_while_its_backup_fails(void **state)
 static void test_partial_restore_first_stores_the_rest(void **state)
 {
     const struct lease_sync_order start = {.task = LEASE_SYNC_PREPARE, .id = UINT32_MAX, .epoch = 6};
-    struct sync_step step = {0};
+    struct sync_step step = {};
 
     (void)state;
     t.db.restore = (struct sync_restore){.epoch = 5, .number = 1, .root = {{99}}, .only = {1, {7}}};

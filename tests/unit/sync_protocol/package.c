@@ -5,7 +5,7 @@
 static void package_stops(enum sync_package hold, uint64_t hold_ns)
 {
     change();
-    protocol_set_order(&t.p, &(struct lease_sync_order){0}, t.now_ns);
+    protocol_set_order(&t.p, &(struct lease_sync_order){}, t.now_ns);
     t.package = hold;
     run(hold_ns);
     t.package = SYNC_PACKAGE_STOPPED;

@@ -108,7 +108,7 @@ static enum retention retention_of(uint64_t number)
 {
     enum retention kept[50];
 
-    retention_choose(history, 50, &(struct sync_stored){0}, 0, kept);
+    retention_choose(history, 50, &(struct sync_stored){}, 0, kept);
     return kept[50 - number];
 }
 

@@ -9,7 +9,7 @@
 
 static struct ring ring;
 
-_Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
+[[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {.expression = expression, .file = file, .line = line};
     struct lease_event e;

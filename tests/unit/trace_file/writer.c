@@ -92,7 +92,7 @@ static void test_hanging_disk_drops_steps(void **state)
 static void test_full_disk_leaves_counted_gap(void **state)
 {
     struct trace_writer *writer = open_writer(LARGE_SIZE);
-    struct trace_writer_counts counts = {0};
+    struct trace_writer_counts counts = {};
 
     (void)state;
     put_steps(writer, 50);

@@ -61,8 +61,8 @@ bool aside_is_unread(const struct manifest_entry *entry)
 static int add_file(struct aside *a, const struct manifest_entry *want, const struct statx *st, bool dry,
                     struct manifest_entry file)
 {
-    _cleanup_(chunks_deinit) struct chunks contents = {0};
-    _cleanup_(blob_deinit) struct blob blob = {0};
+    _cleanup_(chunks_deinit) struct chunks contents = {};
+    _cleanup_(blob_deinit) struct blob blob = {};
     _cleanup_(freep) struct sync_id *ids = NULL;
     bool may_match = st->stx_size == want->size ||
                      (a->disk->ignore_lines.count > 0 && st->stx_size <= LINES_FILE_SIZE_MAX);
@@ -116,7 +116,7 @@ static enum sync_result survey_entry(struct aside *a, const struct manifest_entr
 {
     const struct folder *folder = NULL;
     const char *name = NULL;
-    struct statx st = {0};
+    struct statx st = {};
     int r = disk_tree_enter(a->tree, want->path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
     _cleanup_(closep) int fd = r < 0 ? r : disk_open_entry(folder, name, st.stx_mode & S_IFMT, &st);
 
@@ -133,7 +133,7 @@ static enum sync_result survey_entry(struct aside *a, const struct manifest_entr
 
 enum sync_result aside_survey(struct aside *a, bool dry, struct problem *problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
     const struct manifest *m = a->manifest;
     enum sync_result r = SYNC_OK;
 
@@ -454,7 +454,7 @@ static enum sync_result move_all_surplus(struct mover *m)
     strcpy(m->path, place->path);
     if (!m->aside->partial || !place->exists || is_special(place->st.stx_mode))
         return SYNC_OK;
-    return sweep_entry(m, &place->parent, place->name, place->st.stx_mode, &(struct pass){0});
+    return sweep_entry(m, &place->parent, place->name, place->st.stx_mode, &(struct pass){});
 }
 
 static enum sync_result move_place(struct mover *m, const struct place *place)

@@ -60,7 +60,7 @@ static int visit(int fd, const struct statx *st, attribute_fn fn, void *userdata
 
 int attributes_visit(struct disk_tree *tree, const char *path, attribute_fn fn, void *userdata)
 {
-    struct statx st = {0};
+    struct statx st = {};
     _cleanup_(closep) int fd = open_any(tree, path, &st);
 
     return fd == -ENOENT || fd == -ENOTDIR ? 0 : fd < 0 ? fd : visit(fd, &st, fn, userdata);
@@ -90,7 +90,7 @@ struct copy {
 static int copy_set_id(const struct copy *c)
 {
     uint32_t mode = acl_safe_mode(c->acl, c->st.stx_mode & 07777);
-    struct statx st = {0};
+    struct statx st = {};
 
     if (chown(FD_PATH(c->to), c->st.stx_uid, c->st.stx_gid) < 0 || chmod(FD_PATH(c->to), mode) < 0)
         return -errno;

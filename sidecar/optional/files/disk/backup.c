@@ -18,7 +18,7 @@ static char no_acl[] = "";
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
                                    const char *directory, struct problem *problem)
 {
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
     int r = disk_tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
 
     /* Create the parent directories with mode 0700: only the user who makes the copy may read it. */
@@ -65,7 +65,7 @@ static int open_private_directory(const char *path)
  */
 static enum sync_result open_export(const char *directory, struct folder *ret, struct problem *problem)
 {
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
     enum sync_result r = folder_open_path(directory, 0700, ret, problem);
 
     if (r != SYNC_OK)
@@ -90,7 +90,7 @@ static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owner
     bool supported = xattr_supports_acls(fd);
 
     for (size_t i = 0; i < plan->count; i++) {
-        _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+        _cleanup_(raw_acl_deinit) struct raw_acl acl = {};
         struct manifest_entry *want = &plan->steps[i].want;
 
         if (supported && want->acl && raw_acl_from_text(want->acl, owners, &acl) == 0)
@@ -103,8 +103,8 @@ static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owner
 enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
                              const char *directory, struct problem *ret_problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(write_plan_deinit) struct plan plan = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
+    _cleanup_(write_plan_deinit) struct plan plan = {};
 
     for (size_t i = 0; i < manifest->entry_count; i++) {
         struct step *step = add_copy(&plan, &manifest->entries[i]);
@@ -138,7 +138,7 @@ enum sync_result disk_export(const struct manifest *manifest, const struct chunk
 static void remove_tree(int parent, const char *name)
 {
     _cleanup_(closep) int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
 
     if (fd >= 0)
         names_read(fd, &names);
@@ -217,7 +217,7 @@ static void choose_name(const struct backups *backups, uint64_t epoch, char ret[
 /* Gives the finished backup @fd its name. */
 static int publish(int backups_fd, int fd, uint64_t epoch, char ret_name[NAME_SIZE])
 {
-    _cleanup_(backups_deinit) struct backups backups = {0};
+    _cleanup_(backups_deinit) struct backups backups = {};
     struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = time(NULL)}};
     int r = list_backups(backups_fd, &backups);
 
@@ -249,7 +249,7 @@ void disk_rotate_backups(const struct disk *disk, bool (*is_dismissed)(void *use
                          void *userdata)
 {
     const char *directory = FSIO_PATH(disk->settings.directory, DISK_BACKUPS);
-    _cleanup_(backups_deinit) struct backups backups = {0};
+    _cleanup_(backups_deinit) struct backups backups = {};
     _cleanup_(closep) int fd = open_backups(directory, &backups);
 
     for (size_t i = DISK_BACKUPS_KEPT; i < old_end(&backups); i++)
@@ -262,7 +262,7 @@ void disk_rotate_backups(const struct disk *disk, bool (*is_dismissed)(void *use
 static bool fits(int parent, const char *name, struct space limit, struct space *sum)
 {
     _cleanup_(closep) int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
     struct statx st;
 
     sum->bytes += disk_stat(parent, name, &st) == 0 ? st.stx_blocks * 512 : 0;
@@ -278,9 +278,9 @@ static bool fits(int parent, const char *name, struct space limit, struct space 
 enum sync_result backup_check_old(const struct disk *disk, struct problem *problem)
 {
     const char *directory = FSIO_PATH(disk->settings.directory, DISK_BACKUPS);
-    _cleanup_(backups_deinit) struct backups backups = {0};
+    _cleanup_(backups_deinit) struct backups backups = {};
     _cleanup_(closep) int fd = open_backups(directory, &backups);
-    struct space sum = {0};
+    struct space sum = {};
     struct statvfs fs;
 
     /* If this directory cannot be read, no backup can be made in it either. */
@@ -300,7 +300,7 @@ enum sync_result backup_check_old(const struct disk *disk, struct problem *probl
 static int read_into_step(const struct disk *disk, struct disk_tree *tree, struct plan *plan,
                           struct step *step)
 {
-    _cleanup_(blob_deinit) struct blob blob = {0};
+    _cleanup_(blob_deinit) struct blob blob = {};
     struct statx st;
     int r = disk_tree_read(tree, step->want.path, SYNC_BYTES_MAX, &blob, &st);
 
@@ -357,7 +357,7 @@ enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, co
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct problem *problem)
 {
-    _cleanup_(write_plan_deinit) struct plan plan = {0};
+    _cleanup_(write_plan_deinit) struct plan plan = {};
     char directory[PATH_MAX], name[NAME_SIZE];
     enum sync_result r = plan_backup(disk, tree, &local->manifest, chosen, &plan, problem);
 

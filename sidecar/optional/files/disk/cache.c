@@ -20,7 +20,7 @@ void cache_deinit(struct stat_cache *cache)
 {
     free(cache->items);
     free(cache->ids);
-    *cache = (struct stat_cache){0};
+    *cache = (struct stat_cache){};
 }
 
 /* Also compares two `struct cached`, because a stamp is their first field. */

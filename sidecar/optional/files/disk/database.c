@@ -311,7 +311,7 @@ static int search_link(const struct search *s, const struct folder *folder, cons
 static int search_directory(struct search *s, const struct folder *parent, const char *name, unsigned depth)
 {
     _cleanup_(folder_close) struct folder folder = {.fd = -1};
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
     size_t length = strlen(s->path);
     int r = folder_open(parent, name, &folder);
     const struct marker *m = r == 0 ? find_marker(folder.fd, folder.st.stx_mode, false) : NULL;
@@ -342,7 +342,7 @@ static int search_directory(struct search *s, const struct folder *parent, const
 
 static enum sync_result search_path(struct search *s, const struct disk *disk, struct problem *problem)
 {
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
 
     if (report_server_above(s))
         return SYNC_OK;

@@ -200,7 +200,7 @@ void owners_deinit(struct owners *owners)
     for (size_t i = 0; i < owners->count; i++)
         free(owners->items[i].name);
     free(owners->items);
-    *owners = (struct owners){0};
+    *owners = (struct owners){};
 }
 
 /* Looks up @name, or owner->id if @name is NULL. Returns an errno. *@ret_name NULL: not found. */

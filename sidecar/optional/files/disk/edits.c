@@ -88,7 +88,7 @@ static uint64_t hash_shared(const struct search *s, const struct manifest_entry 
 
 static struct hashes hash_local(struct search *s, const struct manifest_entry *e)
 {
-    _cleanup_(blob_deinit) struct blob content = {0};
+    _cleanup_(blob_deinit) struct blob content = {};
     struct hashes hashes = {hash_whole(e), hash_whole(e)};
     struct statx st;
 
@@ -102,8 +102,8 @@ static struct hashes hash_local(struct search *s, const struct manifest_entry *e
 static enum sync_result equals_head(struct search *s, const char *path, struct hashes local, bool *ret)
 {
     const struct manifest_entry *e = manifest_find(s->head, path);
-    _cleanup_(chunks_deinit) struct chunks chunks = {0};
-    _cleanup_(blob_deinit) struct blob content = {0};
+    _cleanup_(chunks_deinit) struct chunks chunks = {};
+    _cleanup_(blob_deinit) struct blob content = {};
 
     *ret = hash_whole(e) == local.whole;
     if (*ret || local.whole == local.shared || !may_have_own_lines(s, e))
@@ -249,7 +249,7 @@ static enum sync_result compare_with_baseline(struct search *s)
 {
     const struct manifest *local = &s->local.manifest;
     enum sync_result r = SYNC_OK;
-    struct hashes was = {0};
+    struct hashes was = {};
     char path[PATH_MAX];
     bool more = get_entry(&s->old, path, &was);
 
@@ -259,7 +259,7 @@ static enum sync_result compare_with_baseline(struct search *s)
                                               : sync_path_compare(path, local->entries[i].path);
 
         if (order > 0) {
-            r = compare_entry(s, local->entries[i].path, (struct hashes){0}, &local->entries[i]);
+            r = compare_entry(s, local->entries[i].path, (struct hashes){}, &local->entries[i]);
         } else {
             r = compare_entry(s, path, was, order == 0 ? &local->entries[i] : NULL);
             more = get_entry(&s->old, path, &was);
@@ -277,7 +277,7 @@ static enum sync_result compare_with_baseline(struct search *s)
 static enum sync_result survey(struct search *s)
 {
     const struct manifest *head = s->head;
-    _cleanup_(known_deinit) struct known known = {0};
+    _cleanup_(known_deinit) struct known known = {};
 
     for (size_t i = 0; i < head->path_count; i++)
         if (disk_list_find(s->disk->settings.paths, head->paths[i]) >= 0 &&
@@ -303,7 +303,7 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
         .disk = disk, .head = head, .source = source, .found = ret, .problem = ret_problem};
     enum sync_result r = survey(&s);
 
-    *ret = (struct sync_found_edits){0};
+    *ret = (struct sync_found_edits){};
     /* A local change may make an apply fail. So make disk_dry_run_if_due() test that again soon. */
     disk->dry_run.stable = false;
     if (r != SYNC_OK)

@@ -164,7 +164,7 @@ static bool is_member(uint32_t uid, uint32_t gid)
 static int opens(const struct exposure *e, const struct place *place)
 {
     const struct manifest_entry *entry = manifest_find(e->manifest, place->path);
-    _cleanup_(rights_deinit) struct reach_rights own = {0};
+    _cleanup_(rights_deinit) struct reach_rights own = {};
     _cleanup_(freep) struct reach_level *levels = sync_array(e->count, sizeof *levels);
     struct reach reach = {.levels = levels, .path = &own, .is_member = is_member};
 

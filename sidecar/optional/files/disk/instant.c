@@ -28,7 +28,7 @@ void instant_deinit(struct instant *instant)
     if (instant->memory)
         munmap(instant->memory, SYNC_BYTES_MAX);
     free(instant->entries);
-    *instant = (struct instant){0};
+    *instant = (struct instant){};
 }
 
 int instant_copy(struct instant *instant, int fd, struct statx *st)
@@ -113,7 +113,7 @@ void quiet_deinit(struct quiet *quiet)
     manifest_deinit(&quiet->manifest);
     instant_deinit(&quiet->instant);
     free(quiet->subtrees);
-    *quiet = (struct quiet){0};
+    *quiet = (struct quiet){};
 }
 
 /*

@@ -38,7 +38,7 @@ void known_deinit(struct known *known)
 {
     manifest_deinit(&known->here);
     manifest_deinit(&known->staged);
-    *known = (struct known){0};
+    *known = (struct known){};
 }
 
 /* ------------------------------------------------------------------ reading (-EBADMSG: corrupt file) */
@@ -52,7 +52,7 @@ static int read_exactly(int fd, uint8_t *buffer, size_t size)
 
 static int read_number(int fd, size_t size, uint64_t *ret)
 {
-    uint8_t bytes[8] = {0};
+    uint8_t bytes[8] = {};
     int r = read_exactly(fd, bytes, size);
 
     *ret = wire_get(&(struct wire){.data = bytes, .size = size}, size);
@@ -75,7 +75,7 @@ static int read_part(int fd, struct blob *ret)
 
 static int read_head(const struct disk *disk, int fd, struct known *known)
 {
-    _cleanup_(blob_deinit) struct blob part = {0};
+    _cleanup_(blob_deinit) struct blob part = {};
     char path[PATH_MAX];
     uint64_t magic;
     int r = read_number(fd, 4, &magic);
@@ -113,11 +113,11 @@ static bool get_acl(struct wire *w, struct manifest_record *record)
 
 static int read_body(int fd, struct known *known)
 {
-    _cleanup_(blob_deinit) struct blob part = {0}, last = {0};
+    _cleanup_(blob_deinit) struct blob part = {}, last = {};
     struct manifest_record record;
     int r = read_part(fd, &part);
     struct wire w = {.data = part.data, .size = part.size};
-    struct wire acls = {0};
+    struct wire acls = {};
 
     if (r == 0 && read_part(fd, &last) == 0)
         acls = (struct wire){.data = last.data, .size = last.size};
@@ -263,7 +263,7 @@ static bool is_below_one(struct disk_list paths, const char *path)
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest)
 {
     struct disk_list replaced = disk_list_of(manifest->paths, manifest->path_count);
-    struct manifest all = {0};
+    struct manifest all = {};
     size_t next = 0;
     bool ok = true;
 
@@ -292,7 +292,7 @@ static struct known_path describe_path(const struct manifest *manifest, const ch
     const struct manifest_entry *entry = manifest_find(manifest, path);
 
     if (!entry)
-        return (struct known_path){0};
+        return (struct known_path){};
     return (struct known_path){.directory = entry->kind == MANIFEST_DIRECTORY, .mount = mount};
 }
 
@@ -310,11 +310,11 @@ void known_set_paths(const struct disk *disk, struct known *known, const struct 
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
                                struct problem *ret_problem)
 {
-    _cleanup_(known_deinit) struct known known = {0};
+    _cleanup_(known_deinit) struct known known = {};
     enum sync_result r = known_load(disk, true, &known, ret_problem);
 
     for (size_t i = 0; r == SYNC_OK && i < manifest->path_count; i++) {
-        _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+        _cleanup_(disk_tree_close) struct disk_tree tree = {};
         int index = disk_list_find(disk->settings.paths, manifest->paths[i]);
 
         if (index < 0)
@@ -370,9 +370,9 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
                                       struct problem *ret_problem)
 {
-    _cleanup_(manifest_deinit) struct manifest recorded = {0};
-    _cleanup_(known_deinit) struct known known = {0};
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(manifest_deinit) struct manifest recorded = {};
+    _cleanup_(known_deinit) struct known known = {};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
     enum sync_result r = known_load(disk, false, &known, ret_problem);
 
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++)
@@ -387,5 +387,5 @@ enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be
 
 enum sync_result disk_check_known(struct disk *disk, struct problem *ret_problem)
 {
-    return disk_check_known_but(disk, (struct disk_list){0}, ret_problem);
+    return disk_check_known_but(disk, (struct disk_list){}, ret_problem);
 }

@@ -107,10 +107,10 @@ static bool only_root_can_write(const struct folder *folder, const struct statx 
 
 static int collect_spares_of(struct lines *lines, const char *path)
 {
-    _cleanup_(blob_deinit) struct blob blob = {0};
+    _cleanup_(blob_deinit) struct blob blob = {};
     const struct folder *folder;
     const char *name;
-    struct statx st = {0};
+    struct statx st = {};
     struct text_line line;
     int r = disk_tree_enter(lines->tree, path, &folder, &name);
 

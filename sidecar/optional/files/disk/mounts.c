@@ -59,7 +59,7 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry)
 
     _cleanup_(fclosep) FILE *f = fopen("/proc/self/mountinfo", "re");
     _cleanup_(freep) char *line = NULL;
-    struct mount_line outer = {0}, inner = {0};
+    struct mount_line outer = {}, inner = {};
     size_t size = 0;
 
     if (!f)
@@ -111,7 +111,7 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
 static enum sync_result compare_with_host(const struct place *place, struct problem *problem)
 {
     const char *path = FORMAT(PATH_MAX + 16, "/proc/1/root%.*s", (int)place->rest, place->real);
-    struct statx host = {0};
+    struct statx host = {};
     int r = disk_stat(AT_FDCWD, path, &host);
 
     if (r < 0 && r != -ENOENT && r != -ENOTDIR)
@@ -129,7 +129,7 @@ static enum sync_result compare_with_host(const struct place *place, struct prob
 enum sync_result mounts_check(const struct disk *disk, const struct known *known, const struct place *place,
                               bool own_files, struct problem *problem)
 {
-    struct disk_mount mount = {0};
+    struct disk_mount mount = {};
     enum sync_result r =
         disk->settings.in_service && place->in_sandbox ? compare_with_host(place, problem) : SYNC_OK;
 
@@ -180,8 +180,8 @@ static void find_missing(const struct known *known, struct disk_mount *mount)
 static enum sync_result read_mount(const struct disk *disk, const char *path, bool with_entries,
                                    struct disk_mount *ret, struct problem *problem)
 {
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
-    _cleanup_(known_deinit) struct known known = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
+    _cleanup_(known_deinit) struct known known = {};
     enum sync_result r = known_load(disk, with_entries, &known, problem);
 
     *ret = (struct disk_mount){.path = path};
@@ -233,8 +233,8 @@ void disk_record_new_mounts(const struct disk *disk)
  */
 static enum sync_result forget_files(const struct disk *disk, const char *path, struct problem *problem)
 {
-    _cleanup_(manifest_deinit) struct manifest empty = {0};
-    _cleanup_(known_deinit) struct known known = {0};
+    _cleanup_(manifest_deinit) struct manifest empty = {};
+    _cleanup_(known_deinit) struct known known = {};
     enum sync_result r = known_load(disk, true, &known, problem);
 
     if (r != SYNC_OK || known.unfinished || known.damaged)
@@ -282,7 +282,7 @@ static int read_instance(const char *record, char ret[INSTANCE_SIZE])
         r = clocks_boot_id(boot);
     }
     if (!(st.stx_mask & STATX_BTIME) || is_in_memory(record))
-        st.stx_btime = (struct statx_timestamp){0};
+        st.stx_btime = (struct statx_timestamp){};
     snprintf(ret, INSTANCE_SIZE, "%016" PRIx64 "%s %016" PRIx64 " %016" PRIx64 "%08" PRIx32, id, boot,
              (uint64_t)st.stx_ino, (uint64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
     return r;

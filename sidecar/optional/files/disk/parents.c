@@ -185,7 +185,7 @@ static bool has_other_entries(const struct disk_tree *tree, const char *path)
  */
 static bool holds_only_synced_paths(const struct parent_walk *w)
 {
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
 
     for (size_t i = 0; i < w->tree->count; i++) {
         const char *real = w->tree->places[i].real;
@@ -336,7 +336,7 @@ static enum sync_result match_parent(struct parent_walk *w)
 static enum sync_result match_parents(const struct disk_tree *tree, const struct manifest *manifest,
                                       bool writes, struct parents_verdict *ret, struct problem *problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
     _cleanup_(exposure_deinit) struct exposure exposure = {
         .tree = tree, .manifest = manifest, .owners = &owners};
     struct parent_walk w = {.tree = tree,
@@ -360,5 +360,5 @@ enum sync_result parents_check(const struct disk_tree *tree, const struct manife
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct problem *problem)
 {
-    return match_parents(tree, manifest, true, &(struct parents_verdict){0}, problem);
+    return match_parents(tree, manifest, true, &(struct parents_verdict){}, problem);
 }

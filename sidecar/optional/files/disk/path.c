@@ -80,7 +80,7 @@ static bool entry_trusted(const struct folder *folder, const struct statx *entry
 static int open_step(const struct folder *parent, const char *name, int flags, struct folder *ret)
 {
     _cleanup_(closep) int fd = openat(parent ? parent->fd : AT_FDCWD, name, flags | OPEN_STEP);
-    struct statx st = {0};
+    struct statx st = {};
     int r = fd < 0 ? -errno : disk_stat(fd, "", &st);
 
     if (r < 0)
@@ -99,7 +99,7 @@ int folder_open(const struct folder *parent, const char *name, struct folder *re
 /* Checks a directory that we have just made. If it is not empty, another user may have swapped it. */
 static bool is_empty(int fd)
 {
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
 
     return names_read(fd, &names) == 0 && names.count == 0;
 }

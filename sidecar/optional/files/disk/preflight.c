@@ -58,7 +58,7 @@ static size_t next_applied(const struct checker *c, size_t at)
 static uint32_t effective_capabilities(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {0};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};
 
     return syscall(SYS_capget, &header, data) == 0 ? data[0].effective : 0;
 }
@@ -317,7 +317,7 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
 /* The space that the entries on @device need, without those that seem to exist already. */
 static struct space need_on(const struct checker *c, uint64_t device, uint64_t block_size)
 {
-    struct space need = {0};
+    struct space need = {};
 
     for (size_t i = next_applied(c, 0); i < c->manifest->entry_count; i = next_applied(c, i + 1)) {
         const struct manifest_entry *entry = &c->manifest->entries[i];
@@ -459,7 +459,7 @@ static uint64_t peak_bytes(const struct disk_tree *tree, const struct plan *plan
 struct space disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan)
 {
     _cleanup_(closep) int fd = disk_open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
-    struct space need = {0};
+    struct space need = {};
     struct statvfs fs;
     struct statx st;
     bool found = fd >= 0 && fstatvfs(fd, &fs) == 0 && disk_stat(fd, "", &st) == 0;
@@ -501,5 +501,5 @@ enum sync_result disk_check_backup(const struct disk *disk, struct space need, s
     if (need.inodes > 0 &&
         check_own_directory(FSIO_PATH(own, DISK_BACKUPS), "make a backup in", need, problem) != SYNC_OK)
         return SYNC_FAILED;
-    return check_own_directory(own, "write", (struct space){0}, problem);
+    return check_own_directory(own, "write", (struct space){}, problem);
 }

@@ -95,7 +95,7 @@ ssize_t disk_read_fully(int fd, uint8_t *buffer, size_t size)
 void blob_deinit(struct blob *blob)
 {
     free(blob->data);
-    *blob = (struct blob){0};
+    *blob = (struct blob){};
 }
 
 int disk_tree_read(struct disk_tree *tree, const char *path, size_t size_max, struct blob *ret,
@@ -158,7 +158,7 @@ void names_deinit(struct names *names)
     for (size_t i = 0; i < names->count; i++)
         free(names->items[i]);
     free(names->items);
-    *names = (struct names){0};
+    *names = (struct names){};
 }
 
 static int compare_names(const void *a, const void *b)

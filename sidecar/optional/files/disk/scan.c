@@ -96,7 +96,7 @@ static enum sync_result note_quiet(struct scanner *s, const struct disk_tree *tr
     s->before_pause = false;
     s->manifest = result;
     s->quiet.instant = s->instant;
-    s->instant = (struct instant){0};
+    s->instant = (struct instant){};
     s->files = s->directories = s->bytes = 0;
     memset(s->largest, 0, sizeof s->largest);
     return r != SYNC_OK || quiet_find_subtrees(&s->quiet, &s->disk->cache) ? r : sync_no_memory(s->problem);
@@ -126,7 +126,7 @@ static enum sync_result read_instant(struct scanner *s, struct disk_tree *tree)
 
     if (pauses) {
         s->owners = disk->owners;
-        disk->owners = (struct owners){0};
+        disk->owners = (struct owners){};
     }
     enum sync_result r = guesses ? note_quiet(s, tree) : SYNC_OK;
 
@@ -208,10 +208,10 @@ void disk_scan_deinit(struct disk_scan *scan)
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
                            unsigned flags, struct disk_scan *scan, struct problem *ret_problem)
 {
-    _cleanup_(manifest_deinit) struct manifest manifest = {0};
+    _cleanup_(manifest_deinit) struct manifest manifest = {};
     _cleanup_(scanner_freep) struct scanner *s = scanner_new(disk, flags, &manifest, ret_problem);
-    _cleanup_(known_deinit) struct known known = {0};
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(known_deinit) struct known known = {};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
 
     if (!s || !add_lists(&manifest, paths, disk->settings.excludes))
         return sync_no_memory(ret_problem);
@@ -240,8 +240,8 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
                                .contents = s->contents,
                                .unsteady = s->unsteady,
                                .guessed_wrong = s->guessed_wrong};
-    manifest = (struct manifest){0};
-    s->contents = (struct chunks){0};
+    manifest = (struct manifest){};
+    s->contents = (struct chunks){};
     return SYNC_OK;
 }
 

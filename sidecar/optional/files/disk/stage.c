@@ -51,7 +51,7 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
 
     if (!s)
         return sync_no_memory(problem);
-    disk->dry_run = (struct dry_run){0};
+    disk->dry_run = (struct dry_run){};
     s->disk = disk;
     s->manifest = manifest;
     s->problem = problem;
@@ -75,7 +75,7 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
     _cleanup_(stage_freep) struct stage *s = NULL;
     enum sync_result r = stage_new(disk, manifest, disk->settings.paths, &s, ret_problem);
 
-    *ret_kept = (struct disk_kept){0};
+    *ret_kept = (struct disk_kept){};
     if (r != SYNC_OK)
         return r;
     s->only_keeps = true;
@@ -132,13 +132,13 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
     if (r == SYNC_OK)
         r = disk_check_plan(&s->tree, &s->plan, s->problem);
     if (r == SYNC_OK)
-        r = disk_check_backup(s->disk, (struct space){0}, s->problem);
+        r = disk_check_backup(s->disk, (struct space){}, s->problem);
     if (r == SYNC_OK && !s->dry)
         r = stage_sync_unknown(s);
     if (r == SYNC_OK)
         r = stage_keep_changes(s, backup, ret_kept);
     if (r == SYNC_OK && (r = replace_moved(s, source)) != SYNC_OK)
-        *ret_kept = (struct disk_kept){0}; /* no apply follows, so report no file as kept */
+        *ret_kept = (struct disk_kept){}; /* no apply follows, so report no file as kept */
     return r;
 }
 
@@ -149,7 +149,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     _cleanup_(stage_freep) struct stage *s = NULL;
 
     disk->stage = stage_free(disk->stage);
-    *ret_kept = (struct disk_kept){0};
+    *ret_kept = (struct disk_kept){};
     *ret_changes = 0;
     disk->staged_nothing = false;
     for (size_t i = 0; i < paths.count; i++)
@@ -195,7 +195,7 @@ enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem)
         r = r ?: open_tree(s);
     }
     if (r == SYNC_OK && s->moves)
-        r = aside_run(&s->aside, ret_problem) ?: stage_remember_local(s, (struct disk_backup){0}, true);
+        r = aside_run(&s->aside, ret_problem) ?: stage_remember_local(s, (struct disk_backup){}, true);
     if (r != SYNC_OK)
         return r;
     disk_tree_remove_leftovers(&s->tree, &s->local.leftover);
@@ -210,7 +210,7 @@ static uint64_t hash_inputs(const struct manifest *manifest, const struct disk_t
     uint64_t hash = hash_bytes(HASH_INIT, &manifest->root, sizeof manifest->root);
 
     for (size_t i = 0; i < tree->count; i++) {
-        struct stamp stamp = tree->places[i].exists ? disk_stamp(&tree->places[i].st) : (struct stamp){0};
+        struct stamp stamp = tree->places[i].exists ? disk_stamp(&tree->places[i].st) : (struct stamp){};
 
         hash = hash_bytes(hash, &stamp, sizeof stamp);
         hash = hash_bytes(hash, &tree->places[i].mount_length, sizeof tree->places[i].mount_length);
@@ -227,7 +227,7 @@ enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest
     if (r != SYNC_OK)
         return r;
     s->dry = true;
-    r = prepare(s, NULL, (struct disk_backup){0}, &(struct disk_kept){0});
+    r = prepare(s, NULL, (struct disk_backup){}, &(struct disk_kept){});
     disk->dry_run = (struct dry_run){
         .inputs = hash_inputs(manifest, &s->tree),
         .entries = max_u64(manifest->entry_count,
@@ -241,8 +241,8 @@ enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest
 /* True if the last dry run has passed, and quick checks, which skip the files, show no change since. */
 static bool seems_unchanged(const struct disk *disk, const struct manifest *manifest)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {};
     struct parents_verdict parents;
     struct problem ignored;
 
@@ -252,7 +252,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
            parents_check(&tree, manifest, &parents, &ignored) == SYNC_OK &&
-           disk_check_backup(disk, (struct space){0}, &ignored) == SYNC_OK;
+           disk_check_backup(disk, (struct space){}, &ignored) == SYNC_OK;
 }
 
 enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,

@@ -143,7 +143,7 @@ static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct d
 
 enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept)
 {
-    struct disk_kept kept = {0};
+    struct disk_kept kept = {};
 
     choose_kept(s, backup, &kept);
     if (!s->moves && kept.count > 0) {

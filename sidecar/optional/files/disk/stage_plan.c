@@ -17,7 +17,7 @@ static int localise(struct stage *s, const char *path, enum owner_kind kind, cha
 
 static int localise_acl(struct stage *s, struct step *step)
 {
-    _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+    _cleanup_(raw_acl_deinit) struct raw_acl acl = {};
     char text[ACL_TEXT_SIZE];
     int r = raw_acl_from_text(step->want.acl, &s->owners, &acl) ?: raw_acl_to_text(&acl, &s->owners, text);
 
@@ -168,9 +168,9 @@ static bool writes_file(const struct step *step)
 enum sync_result stage_reuse_local_contents(struct stage *s)
 {
     for (size_t i = 0; i < s->plan.count; i++) {
-        _cleanup_(blob_deinit) struct blob blob = {0};
+        _cleanup_(blob_deinit) struct blob blob = {};
         const struct step *step = &s->plan.steps[i];
-        struct manifest_entry file = {0};
+        struct manifest_entry file = {};
         struct statx st;
 
         if (!writes_file(step) || !step->have || !manifest_same_content(&step->want, step->have) ||
@@ -215,7 +215,7 @@ static int read_own(struct stage *s, struct step *step, struct blob *ret)
 {
     const struct folder *folder = NULL;
     const char *name;
-    struct statx st = {0};
+    struct statx st = {};
 
     if (!step->have || step->have->kind != MANIFEST_FILE || step->have->size > LINES_FILE_SIZE_MAX)
         return 0;
@@ -235,9 +235,9 @@ static int read_own(struct stage *s, struct step *step, struct blob *ret)
 
 static int merge_step(struct stage *s, struct lines *lines, struct step *step)
 {
-    _cleanup_(blob_deinit) struct blob incoming = {0};
-    _cleanup_(blob_deinit) struct blob own = {0};
-    _cleanup_(blob_deinit) struct blob merged = {0};
+    _cleanup_(blob_deinit) struct blob incoming = {};
+    _cleanup_(blob_deinit) struct blob own = {};
+    _cleanup_(blob_deinit) struct blob merged = {};
 
     if (!disk_assemble(&s->plan.contents, &step->want, &incoming))
         return -ENOMEM;

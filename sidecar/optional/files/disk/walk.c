@@ -141,7 +141,7 @@ static enum sync_result skip(struct scanner *s, bool leftover)
 static enum sync_result scan_link(struct scanner *s, const struct folder *folder, const char *name)
 {
     char target[PATH_MAX];
-    struct statx st = {0};
+    struct statx st = {};
     _cleanup_(closep) int fd = disk_open_entry(folder, name, S_IFLNK, &st);
 
     if (fd < 0)
@@ -421,7 +421,7 @@ static enum sync_result scan_directory(struct scanner *s, const struct folder *p
                                        unsigned depth)
 {
     _cleanup_(folder_close) struct folder folder = {.fd = -1};
-    _cleanup_(names_deinit) struct names names = {0};
+    _cleanup_(names_deinit) struct names names = {};
     int error = folder_open(parent, name, &folder);
 
     if (error < 0)

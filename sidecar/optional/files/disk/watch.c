@@ -114,7 +114,7 @@ static bool counts(const struct disk *disk, const struct inotify_event *event)
 
 bool disk_take_changes(struct disk *disk)
 {
-    _Alignas(struct inotify_event) char buffer[16384];
+    alignas(struct inotify_event) char buffer[16384];
     bool changed = false;
 
     for (int i = 0; disk->watches.fd >= 0 && i < READS_MAX; i++) {

@@ -30,7 +30,7 @@ void write_plan_deinit(struct plan *plan)
     }
     free(plan->steps);
     chunks_deinit(&plan->contents);
-    *plan = (struct plan){0};
+    *plan = (struct plan){};
 }
 
 struct step *plan_add(struct plan *plan, char *path)
@@ -79,7 +79,7 @@ static enum sync_result check_complete(const struct plan *plan, struct problem *
 
 enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source, struct problem *problem)
 {
-    _cleanup_(chunks_deinit) struct chunks missing = {0};
+    _cleanup_(chunks_deinit) struct chunks missing = {};
 
     for (size_t i = 0; i < plan->count; i++)
         for (size_t k = 0; k < chunks_to_write(&plan->steps[i]); k++)
@@ -286,7 +286,7 @@ static int keep_label(const struct folder *folder, const char *name, int fd, con
 static int finish_link(const struct folder *folder, const char *temporary, const char *name,
                        const struct step *step)
 {
-    struct statx st = {0};
+    struct statx st = {};
     _cleanup_(closep) int fd = disk_open_entry(folder, temporary, S_IFLNK, &st);
 
     if (fd < 0)
@@ -526,7 +526,7 @@ static int for_changed_directories(struct writer *w, directory_fn fn)
 
 enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct problem *problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(owners_deinit) struct owners owners = {};
     struct writer w = {.plan = plan, .tree = tree, .owners = &owners};
 
     for (size_t i = 0; i < plan->count; i++)

@@ -41,7 +41,7 @@ static ssize_t get_attribute(int fd, const char *name, void *ret, size_t size)
 void raw_acl_deinit(struct raw_acl *acl)
 {
     free(acl->items);
-    *acl = (struct raw_acl){0};
+    *acl = (struct raw_acl){};
 }
 
 int raw_acl_add(struct raw_acl *acl, struct raw_acl_item item)
@@ -125,7 +125,7 @@ int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[A
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret)
 {
-    _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+    _cleanup_(raw_acl_deinit) struct raw_acl acl = {};
     struct stamp stamp = disk_stamp(st);
     struct timespec read_at;
 
@@ -156,7 +156,7 @@ bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st)
 int disk_read_access(const struct place *place, int fd, const struct statx *st, struct owners *owners,
                      struct manifest_record *ret)
 {
-    _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+    _cleanup_(raw_acl_deinit) struct raw_acl acl = {};
     bool directory = S_ISDIR(st->stx_mode), link = S_ISLNK(st->stx_mode);
     int r = link ? 0 : raw_acl_read(fd, directory, &acl);
 
@@ -219,7 +219,7 @@ int xattr_write_acl(int fd, const char *text, uint32_t mode, struct owners *owne
     const struct raw_acl_item of_mode[] = {{false, ACL_TAG_OWNER, mode >> 6 & 7, NO_ID},
                                            {false, ACL_TAG_MASK, mode >> 3 & 7, NO_ID},
                                            {false, ACL_TAG_OTHER, mode & 7, NO_ID}};
-    _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+    _cleanup_(raw_acl_deinit) struct raw_acl acl = {};
     int r = raw_acl_from_text(text, owners, &acl);
 
     for (size_t i = 0; r == 0 && acl.count > 0 && !acl.items[0].is_default && i < ARRAY_SIZE(of_mode); i++)

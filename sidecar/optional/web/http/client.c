@@ -28,7 +28,7 @@ struct transfer {
  * A DNS lookup cannot be cancelled, and curl waits for it when the transfer is freed. So another thread frees
  * such a transfer. The caller's next request waits for that thread, or lookups would pile up.
  */
-static _Thread_local struct {
+static thread_local struct {
     bool running;
     pthread_t id;
 } cleanup_thread;
@@ -246,7 +246,7 @@ int http_client_send(const struct http_client_request *q, struct http_client_res
     struct transfer *t = calloc(1, sizeof *t);
     int r = -ENOMEM;
 
-    *ret = (struct http_client_response){0};
+    *ret = (struct http_client_response){};
     if (!t)
         return r;
     *t = (struct transfer){

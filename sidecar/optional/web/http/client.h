@@ -9,7 +9,6 @@
  *
  * Use one thread for each host: while a lookup hangs, that thread's later requests wait for it.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

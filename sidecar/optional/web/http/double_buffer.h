@@ -8,7 +8,6 @@
  *
  * Threads: one writer for each part.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
  *
  * Nothing here logs, or opens a file.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "optional/web/http/handler.h"

@@ -5,7 +5,6 @@
 #include <glob.h>
 #include <limits.h>
 #include <openssl/evp.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -202,7 +201,7 @@ static bool is_directory(const char *path)
 static bool add_matches_to_hash(const struct drift *d, const char *prefix, const char *pattern, char *text,
                                 unsigned depth, size_t *count, EVP_MD_CTX *hash)
 {
-    glob_t found = {0};
+    glob_t found = {};
     char file_hash[HASH_TEXT_MAX + 1];
     int r = fsio_glob(prefix, pattern, GLOB_NOSORT, &found);
     bool ok = r == 0 || r == GLOB_NOMATCH;

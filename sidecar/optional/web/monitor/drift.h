@@ -11,7 +11,6 @@
  *
  * Thread: any that may block, because a disk can hang.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #define DRIFT_FILES_MAX           8

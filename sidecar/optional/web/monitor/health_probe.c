@@ -37,7 +37,7 @@ static const char *read_pin(const char *path, char ret_pin[PIN_SIZE])
 enum health_probe_result health_probe_run(struct http_client_request request, const char *pin_file,
                                           const char *text, char *ret_error, size_t size)
 {
-    _cleanup_(http_client_response_deinit) struct http_client_response response = {0};
+    _cleanup_(http_client_response_deinit) struct http_client_response response = {};
     char pin[PIN_SIZE];
     const char *problem = pin_file[0] ? read_pin(pin_file, pin) : NULL;
 

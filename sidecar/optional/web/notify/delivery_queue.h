@@ -6,7 +6,6 @@
  *
  * A failed delivery is retried with pauses that double. After the last try, the next notice follows.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "optional/web/notify/notice.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* A notice for external receivers: a role change or an alarm. Plain data. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NOTICE_WORD_MAX 63

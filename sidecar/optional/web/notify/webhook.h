@@ -20,7 +20,6 @@
  *
  * Thread: the delivery queue's.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
