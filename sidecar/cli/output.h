@@ -10,13 +10,12 @@
 [[gnu::format(printf, 1, 2)]] void output_message(const char *format, ...);
 
 /* One message on stderr, after the program's name. The format goes through advise(). */
-#define output_error(format, ...)                                                                            \
-    output_message(advise("galera-lease: " format "\n") __VA_OPT__(, ) __VA_ARGS__)
+#define output_error(format, ...) output_message(advise("galera-lease: " format "\n"), ##__VA_ARGS__)
 
 /* These print a message, and evaluate to the exit code @code. */
 #define output_fail(code, ...) (output_error(__VA_ARGS__), (code))
 #define output_verb_fail(code, verb, format, ...)                                                            \
-    (output_message(advise("galera-lease %s: " format "\n"), verb __VA_OPT__(, ) __VA_ARGS__), (code))
+    (output_message(advise("galera-lease %s: " format "\n"), verb, ##__VA_ARGS__), (code))
 
 /* Prints @value and releases it; NULL counts as a failure. Returns CLI_OK or CLI_FAILED. */
 int output_json(FILE *file, json_t *value);

@@ -74,8 +74,10 @@ struct option_row {
 extern const struct option_row option_rows[];
 extern const size_t option_row_count;
 
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @o
 #define OPTION_FOREACH(o)                                                                                    \
     for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 /* The field of @o in @base, which is a struct config or a struct config_webhook. */
 static inline const void *option_value(const void *base, const struct option_row *o)

@@ -41,7 +41,7 @@ struct config_line config_location(const struct config_reader *r, const config_s
 
 /* These report on the option @name, at the line of the setting @where. */
 #define config_report_option(r, severity, where, name, format, ...)                                          \
-    config_report(r, severity, config_location(r, where), "%s: " format, name __VA_OPT__(, ) __VA_ARGS__)
+    config_report(r, severity, config_location(r, where), "%s: " format, name, ##__VA_ARGS__)
 #define config_error(r, ...)          config_report_option(r, CONFIG_ERROR, __VA_ARGS__)
 #define config_error_nonfatal(r, ...) config_report_option(r, CONFIG_NONFATAL, __VA_ARGS__)
 #define config_warn(r, ...)           config_report_option(r, CONFIG_WARNING, __VA_ARGS__)

@@ -142,6 +142,7 @@ static bool send_to_journal(struct controller_log *log, const char *text, size_t
         errno = 0;
         if (log->journal_fd >= 0 && send_text(log->journal_fd, text, length))
             return true;
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Errno): a short send() leaves it 0 */
         if (errno == 0 || errno == EAGAIN)
             return false;
         close(steal_fd(&log->journal_fd));

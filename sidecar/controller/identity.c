@@ -94,7 +94,7 @@ static uint32_t read_relevant_directory(pid_t pid)
     for (size_t i = 0; file && getdelim(&word, &size, '\0', file) > 0; i++)
         if (i > 0 && !(i == 1 && starts_with(word, "./")) && names_relative_file(pid, word))
             return identity_read_directory(pid);
-    return 0;
+    return 0; /* NOLINT(clang-analyzer-unix.Malloc): the analyzer does not know the cleanup attribute */
 }
 
 /*

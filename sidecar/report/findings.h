@@ -123,10 +123,11 @@ struct lease_report {
     struct finding list[REPORT_FINDINGS_MAX];
 };
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @finding
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @finding
 #define REPORT_FOREACH(finding, report)                                                                      \
     for (const struct finding *finding = (report)->list; (finding) < (report)->list + (report)->count;       \
          (finding)++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 /* @member and @remedy may be NULL. */
 [[gnu::format(printf, 5, 6)]] void report_add(struct lease_report *report, enum report_kind kind,

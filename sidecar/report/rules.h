@@ -2,10 +2,11 @@
 /* What the rules of the report share. */
 #include "report/lease_report.h"
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @m
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @m
 #define FACTS_FOREACH_MEMBER(m, facts)                                                                       \
     for (const struct rows_member *m = (facts)->members;                                                     \
          (m) && (m) < (facts)->members + (facts)->member_count; (m)++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 static inline bool facts_member_is_alive(const struct lease_facts *f, const struct rows_member *m)
 {

@@ -10,6 +10,7 @@
 static inline uint64_t hash_bytes(uint64_t hash, const void *data, size_t length)
 {
     for (size_t i = 0; i < length; i++)
+        /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): it cannot split an integer */
         hash = (hash ^ ((const uint8_t *)data)[i]) * UINT64_C(1099511628211);
     return hash;
 }

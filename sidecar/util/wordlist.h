@@ -12,9 +12,10 @@ struct wordlist_cursor {
 /* False: the list has ended. */
 bool wordlist_next(struct wordlist_cursor *cursor);
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @cursor
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @cursor
 #define WORDLIST_FOREACH(cursor, list)                                                                       \
     for (struct wordlist_cursor cursor = {.rest = (list)}; wordlist_next(&cursor);)
+// NOLINTEND(bugprone-macro-parentheses)
 
 bool wordlist_has(const char *list, const char *word);
 size_t wordlist_count(const char *list);

@@ -272,8 +272,10 @@ struct check_facts {
     struct certificate_facts certificates[FACTS_CERTIFICATES_MAX];
 };
 
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @n
 #define FACTS_FOREACH_NODE(n, facts)                                                                         \
     for (const struct node_facts *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 /* A variable or status value of the server; "" if it is unknown. */
 const char *facts_node_value(const struct node_facts *node, const char *name);

@@ -93,7 +93,7 @@ static int load_disk(struct files_job *job, struct side *ret)
     enum sync_result r = disk_new(&f->settings.disk, &disk, &problem);
 
     if (r == SYNC_OK)
-        r = disk_scan(disk, list, &(struct chunks){}, DISK_FINAL | DISK_ANY_MOUNT, &ret->files, &problem);
+        r = disk_scan(disk, list, &(struct chunks){0}, DISK_FINAL | DISK_ANY_MOUNT, &ret->files, &problem);
     disk_free(disk);
     return files_print_problem(r, &problem, "Nothing was compared");
 }

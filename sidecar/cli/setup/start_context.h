@@ -37,6 +37,7 @@ void start_context_forget(const char *run_dir);
 /* False: @uid has no record. R32: another user's process must not choose the environment of a script. */
 bool start_context_load(const char *run_dir, uid_t uid, struct start_context *ret);
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @entry
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @entry
 #define START_CONTEXT_FOREACH(entry, context)                                                                \
     for (const char *entry = (context)->environment; *(entry); (entry) += strlen(entry) + 1)
+// NOLINTEND(bugprone-macro-parentheses)

@@ -141,6 +141,7 @@ int program_check_line_ends(const char *path, char *reason, unsigned size)
     for (unsigned number = 2; shell && !crlf_line && getline(&line, &capacity, f) > 0; number++)
         if (line[strspn(line, " \t")] != '#' && strstr(line, "\r\n"))
             crlf_line = number;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not know the cleanup attribute */
     if (crlf_line)
         snprintf(reason, size,
                  "line %u of %s has the line end of Windows, which the shell takes as a part of the last "

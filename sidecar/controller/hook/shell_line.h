@@ -22,9 +22,10 @@ struct shell_line {
     struct shell_program programs[SHELL_LINE_PROGRAMS_MAX];
 };
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @p
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @p
 #define SHELL_LINE_FOREACH(p, line)                                                                          \
     for (const struct shell_program *p = (line)->programs; (p) < (line)->programs + (line)->count; (p)++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 void shell_line_parse(const char *text, struct shell_line *ret);
 

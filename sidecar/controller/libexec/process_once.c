@@ -35,6 +35,7 @@ static char **load_words(const struct once_order *order)
     bool ok = file && arguments && fseek(file, 0, SEEK_SET) == 0;
 
     environ = NULL;
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the process execs or exits next */
     for (size_t i = 0; ok && getdelim(&word, &(size_t){0}, '\0', file) > 0; i++, word = NULL)
         if (i < order->argument_count)
             arguments[i] = word;
@@ -65,6 +66,7 @@ static char **load_words(const struct once_order *order)
         perror("galera-lease: cannot give the command your directory and environment");
         _exit(CHILD_EXIT_SETUP);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-optin.taint.GenericTaint): it is the user's own command */
     execvp(arguments[0], arguments);
     int error = errno;
 

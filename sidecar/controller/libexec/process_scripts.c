@@ -39,7 +39,7 @@
 #define LEFTOVERS_MS  200 /* workers often end just after their main process */
 #define FOLLOW_MAX_NS (50 * NS_PER_MS)
 
-#define notice(format, ...) printf(SCRIPTS_NOTICE format "\n" __VA_OPT__(, ) __VA_ARGS__)
+#define notice(format, ...) printf(SCRIPTS_NOTICE format "\n", ##__VA_ARGS__)
 
 struct scripts {
     const struct command *command;

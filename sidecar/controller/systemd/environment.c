@@ -41,7 +41,7 @@ static bool file_is_safe(const char *path)
         return errno == ENOENT;
     while (getline(&line, &size, f) > 0)
         if (line[0] != '#' && chooses_libraries(line))
-            return false;
+            return false; /* NOLINT(clang-analyzer-unix.Malloc): it does not know the cleanup attribute */
     return !ferror(f);
 }
 

@@ -32,9 +32,10 @@ struct timer_runs {
     struct timer_run list[UNIT_SET_MAX];
 };
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @run
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @run
 #define TIMER_RUNS_FOREACH(run, runs)                                                                        \
     for (struct timer_run *run = (runs)->list; run < (runs)->list + (runs)->count; run++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 struct timer_run *timer_runs_find(struct timer_runs *runs, const char *name);
 

@@ -24,9 +24,10 @@ struct unit_set {
     struct unit_info units[UNIT_SET_MAX];
 };
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @u
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @u
 #define UNIT_SET_FOREACH(u, set)                                                                             \
     for (const struct unit_info *u = (set)->units; u < (set)->units + (set)->count; u++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 /* These return 0, or a negative errno with the reason in @manager. */
 

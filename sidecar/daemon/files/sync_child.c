@@ -91,7 +91,7 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
         status.unstored_since_ns = c->heard_ns;
     c->published_ns = clocks_boot_ns();
     const struct statement_sync_report report =
-        store_make_sync_report(&status, (struct sync_position){}, c->published_ns);
+        store_make_sync_report(&status, (struct sync_position){0}, c->published_ns);
 
     client_report_sync(sc->client, &report);
 }

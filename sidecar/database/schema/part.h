@@ -62,5 +62,7 @@ struct schema_text {
 
 extern const struct schema_text schema_texts[SERVER_KINDS];
 
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @part
 #define SCHEMA_FOREACH_PART(part, server)                                                                    \
     for (const struct schema_part *part = schema_texts[server].parts; (part)->sql; (part)++)
+// NOLINTEND(bugprone-macro-parentheses)

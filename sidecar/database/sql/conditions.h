@@ -109,10 +109,11 @@ struct conditions {
     struct condition list[CONDITIONS_MAX];
 };
 
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @c
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @c
 #define CONDITIONS_FOREACH(c, conditions)                                                                    \
     for (const struct condition *c = (conditions)->list; (c) < (conditions)->list + (conditions)->count;     \
          (c)++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 const struct condition_kind *condition_kind(enum condition_code code);
 enum condition_code condition_code_of(const char *name);

@@ -32,8 +32,10 @@ int __wrap_renameat(int from_fd, const char *from, int to_fd, const char *to);
 
 static void maybe_die(void)
 {
-    if (t.die_in > 0 && --t.die_in == 0)
+    if (t.die_in == 1)
         _exit(9);
+    if (t.die_in > 0)
+        t.die_in--;
 }
 
 int __wrap_fsync(int fd)

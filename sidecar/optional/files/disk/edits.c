@@ -259,7 +259,7 @@ static enum sync_result compare_with_baseline(struct search *s)
                                               : sync_path_compare(path, local->entries[i].path);
 
         if (order > 0) {
-            r = compare_entry(s, local->entries[i].path, (struct hashes){}, &local->entries[i]);
+            r = compare_entry(s, local->entries[i].path, (struct hashes){0}, &local->entries[i]);
         } else {
             r = compare_entry(s, path, was, order == 0 ? &local->entries[i] : NULL);
             more = get_entry(&s->old, path, &was);

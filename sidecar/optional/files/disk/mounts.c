@@ -68,6 +68,7 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry)
         take_line(line, parent->stx_mnt_id, &outer);
         take_line(line, entry->stx_mnt_id, &inner);
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not know the cleanup attribute */
     if (!inner.found || ferror(f))
         return -ESTALE;
     /*

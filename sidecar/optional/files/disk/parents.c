@@ -192,6 +192,7 @@ static bool holds_only_synced_paths(const struct parent_walk *w)
 
         if (!sync_path_within(real, w->real))
             continue;
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): each place has a real path */
         for (const char *end = real + strlen(w->real); end; end = strchr(end + 1, '/'))
             if (has_other_entries(w->tree, FORMAT(PATH_MAX, "%.*s", (int)(end - real), real)))
                 return false;

@@ -132,7 +132,7 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
     if (r == SYNC_OK)
         r = disk_check_plan(&s->tree, &s->plan, s->problem);
     if (r == SYNC_OK)
-        r = disk_check_backup(s->disk, (struct space){}, s->problem);
+        r = disk_check_backup(s->disk, (struct space){0}, s->problem);
     if (r == SYNC_OK && !s->dry)
         r = stage_sync_unknown(s);
     if (r == SYNC_OK)
