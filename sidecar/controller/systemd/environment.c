@@ -41,8 +41,8 @@ static bool file_is_safe(const char *path)
         return errno == ENOENT;
     while (getline(&line, &size, f) > 0)
         if (line[0] != '#' && chooses_libraries(line))
-            return false; /* NOLINT(clang-analyzer-unix.Malloc): it does not know the cleanup attribute */
-    return !ferror(f);
+            return false;
+    return !ferror(f); /* NOLINT(clang-analyzer-unix.Malloc): it does not know the cleanup attribute */
 }
 
 bool environment_is_safe_for_root(const struct unit_info *u, const char *own_file)
