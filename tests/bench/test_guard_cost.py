@@ -6,7 +6,9 @@ import time
 import pymysql
 import pytest
 from builds import Figure, compare
+from database.accounts import access_sql
 from database.claims import claim
+from database.sql_session import Session
 from observers.bench_table import QUICK_RUNS, Tolerance
 
 BATCH = 30
@@ -37,7 +39,9 @@ def run_timed(connection, statements, runs):
 
 def connect_as_leader(group):
     node = group.lab.nodes[0]
-    assert claim(node.connect(), group.lease, 1, "m1") == ()
+    session = Session(node)
+    session(access_sql("root", group.lease))  # the release has no such table
+    assert claim(session, group.lease, 1, "m1") == ()
     for sql in (
         "CREATE OR REPLACE DATABASE app",
         "CREATE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
