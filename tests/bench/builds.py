@@ -16,6 +16,7 @@ from observers.bench_table import RUNS, SHORT, Tolerance, row, rows_against_rele
 TTL_S = 10
 ROUNDS = 1 if SHORT else max(2, RUNS // 2)
 CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.05), Tolerance(1.25, 5)
+BY_PROCEDURE = Tolerance(1.5)  # the last release writes the tables itself, with no test of access
 
 
 class Figure(NamedTuple):

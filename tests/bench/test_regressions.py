@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import pytest
-from builds import COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
+from builds import BY_PROCEDURE, COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
 from database.accounts import access_sql
 from database.claims import claim
 from database.lease_row import wait_marked
@@ -22,7 +22,6 @@ from observers.observer import Observer
 
 pytestmark = pytest.mark.alone
 
-BY_PROCEDURE = Tolerance(1.5)  # the last release writes the tables itself, with no test of access
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", BY_PROCEDURE)
