@@ -22,7 +22,6 @@ from observers.observer import Observer
 
 pytestmark = pytest.mark.alone
 
-
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", BY_PROCEDURE)
 STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 15)
