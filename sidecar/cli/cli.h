@@ -110,8 +110,8 @@ int verb_init_previewed(const struct cli_options *options);
 /* The configuration without --config and --lease: the only one in /etc/galera-lease. Otherwise empty. */
 const char *session_default_config(void);
 
-/* Says why there is no default configuration, and what to do. */
-const char *session_explain_no_config(void);
+/* Says why there is no default configuration, and what to do. @verb may be NULL. */
+void session_print_no_config(const char *verb);
 
 /* Stores in @ret the NAME for which --lease NAME means the file @path. False: there is no such name. */
 bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX]);

@@ -278,9 +278,7 @@ static void print_findings(const struct lease_report *report, bool long_list, FI
             continue;
         if (level != FINDING_STATE)
             fprintf(f, "%s  ", finding_level_name(level));
-        fprintf(f, "%s\n", report_line(finding, line));
-        if (finding->remedy[0])
-            fprintf(f, "      do: %s\n", finding->remedy);
+        problem_print(f, "%s\n%s", report_line(finding, line), finding->remedy);
     }
 }
 

@@ -37,10 +37,9 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     if (t->rows == 0)
         return CLI_OK;
     if (is_old)
-        return output_fail(
-            CLI_FAILED,
-            "cannot read the lease %s: %s\n      do: run {init} on a host that has its configuration",
-            c->name, schema_age_describe(blocking_facts(db), error.text));
+        return output_fail(CLI_FAILED,
+                           "cannot read the lease %s: %s\nrun {init} on a host that has its configuration",
+                           c->name, schema_age_describe(blocking_facts(db), error.text));
     *m = (struct membership){.exists = true,
                              .held = column_is_true(t, 0),
                              .stopped = column_is_true(t, 2),

@@ -132,7 +132,7 @@ int start_print_failure(const struct rows_member *m)
 
     return output_fail(CLI_FAILED,
                        "the controller's start has failed on %s: %s\n"
-                       "      do: correct that%s%s. The members keep trying: {list} shows who leads",
+                       "correct that%s%s. The members keep trying: {list} shows who leads",
                        m->member.name, start->cause, start->log[0] ? ". That host names its log: " : "",
                        start->log);
 }

@@ -1,23 +1,25 @@
 #include "cli/output.h"
 
 #include <stdarg.h>
-#include <string.h>
 
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
-static thread_local char last_message[1024];
+static thread_local char last_text[1024];
 static bool has_printed_json;
 
-void output_message(const char *format, ...)
+void output_message(const char *verb, const char *message, ...)
 {
     va_list arguments;
 
-    va_start(arguments, format);
-    vsnprintf(last_message, sizeof last_message, format, arguments);
+    va_start(arguments, message);
+    vsnprintf(last_text, min_u64(sizeof last_text, problem_text_length(message, arguments) + 1), message,
+              arguments);
     va_end(arguments);
-    va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
+    va_start(arguments, message);
+    problem_vprint(stderr, verb ? FORMAT(64, "galera-lease %s: ", verb) : "galera-lease: ", message,
+                   arguments);
     va_end(arguments);
 }
 
@@ -33,12 +35,12 @@ int output_json(FILE *f, json_t *value)
 
 void output_refusal_as_json(void)
 {
-    const char *text = strchrnul(last_message, ':'); /* after the program's name */
-    char outcome[sizeof last_message];
+    char outcome[sizeof last_text];
 
     if (has_printed_json)
         return;
-    utf8_copy(outcome, sizeof outcome, FORMAT(sizeof outcome, "refused%.*s", (int)strcspn(text, "\n"), text));
+    utf8_copy(outcome, sizeof outcome,
+              FORMAT(sizeof outcome, "refused%s%s", last_text[0] ? ": " : "", last_text));
     output_json(stdout, json_pack("{s:n, s:s, s:s, s:b}", "request", "member", "", "outcome", outcome, "done",
                                   false));
 }

@@ -5,17 +5,18 @@
 
 #include "cli/exit_codes.h"
 #include "util/advice.h"
+#include "util/problem.h"
 
-/* For the macros below. */
-[[gnu::format(printf, 1, 2)]] void output_message(const char *format, ...);
+/* For the macros below. @verb may be NULL. */
+[[gnu::format(printf, 2, 3)]] void output_message(const char *verb, const char *message, ...);
 
-/* One message on stderr, after the program's name. The format goes through advise(). */
-#define output_error(format, ...) output_message(advise("galera-lease: " format "\n"), ##__VA_ARGS__)
+/* Prints a message (util/problem.h) on stderr, after the program's name. It goes through advise(). */
+#define output_error(message, ...) output_message(NULL, advise(message), ##__VA_ARGS__)
 
 /* These print a message, and evaluate to the exit code @code. */
 #define output_fail(code, ...) (output_error(__VA_ARGS__), (code))
-#define output_verb_fail(code, verb, format, ...)                                                            \
-    (output_message(advise("galera-lease %s: " format "\n"), verb, ##__VA_ARGS__), (code))
+#define output_verb_fail(code, verb, message, ...)                                                           \
+    (output_message(verb, advise(message), ##__VA_ARGS__), (code))
 
 /* Prints @value and releases it; NULL counts as a failure. Returns CLI_OK or CLI_FAILED. */
 int output_json(FILE *file, json_t *value);

@@ -61,7 +61,7 @@ static int verify_lease(const struct front *f)
     if (other || lease.retired)
         return output_fail(CLI_FAILED,
                            "the lease %s belongs to a controller on %s\n"
-                           "      do: give the command a lease of its own",
+                           "give the command a lease of its own",
                            c->name, other ? other->member.name : lease.retired_by);
     if (lease.stopped && f->is_watched)
         output_error("waiting: the lease %s is stopped until {start}", c->name);
@@ -310,7 +310,7 @@ static int choose_exit_code(const struct front *f)
     return output_fail(
         RUN_ONCE_LEASE_LOST,
         "the command was %s, because this host has lost or given up the lease %s. It is not started again\n"
-        "      do: {history} shows why",
+        "{history} shows why",
         f->has_result ? "stopped" : "killed", f->config.name);
 }
 
@@ -332,7 +332,7 @@ static int load_config(const struct cli_options *o, struct config *ret)
         return r;
     return output_fail(CLI_USAGE,
                        "%s gives the lease %s a controller, so the command was not started\n"
-                       "      do: copy that file without its controller, give the copy another name = "
+                       "copy that file without its controller, give the copy another name = "
                        "\"...\", and run init for it",
                        ret->file, ret->name);
 }
@@ -351,9 +351,8 @@ int run_once(const struct cli_options *o)
     int r = f.signals < 0 ? -EMFILE : await_other_runs(&f);
 
     if (r < 0 && r != -EINTR)
-        output_error(
-            "cannot use %s or %s: %s\n      do: set state_dir and run_dir to directories of your own",
-            f.config.state_dir, f.config.run_dir, strerror(-r));
+        output_error("cannot use %s or %s: %s\nset state_dir and run_dir to directories of your own",
+                     f.config.state_dir, f.config.run_dir, strerror(-r));
     if (r == 0 && (r = make_order(&f) ?: start_sidecar(&f)) < 0)
         output_error("cannot start the sidecar: %s", strerror(-r));
     if (r == 0)

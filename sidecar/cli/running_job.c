@@ -63,7 +63,7 @@ int running_job_respect(const struct cli_options *o, const struct config *c)
     if (r == CLI_OK && o->after_job && !job.is_known)
         return output_fail(CLI_FAILED,
                            "this schema does not show whether a job runs. No request was written\n"
-                           "      do: {init}, or leave out --after-job");
+                           "{init}, or leave out --after-job");
     if (r != CLI_OK || !job.exists)
         return o->after_job ? r : CLI_OK; /* an urgent move must not depend on this read */
     format_utc((time_t)(job.timer.started_ms / 1000), "%Y-%m-%d %H:%M:%S", began);
@@ -74,7 +74,7 @@ int running_job_respect(const struct cli_options *o, const struct config *c)
     }
     output_error("warning: the job %s runs on %s since %s (UTC). Unless it ends shortly before stop_timeout, "
                  "which is %s, it is killed, and not repeated\n"
-                 "      do: to wait for its end first, add --after-job",
+                 "to wait for its end first, add --after-job",
                  job.timer.job, job.member, began, FORMAT_DURATION(c->stop_timeout_ns));
     if (terminal_may_ask(o) && !terminal_confirm("Go on?"))
         return output_fail(CLI_FAILED, "not confirmed. No request was written");

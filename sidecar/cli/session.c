@@ -57,21 +57,22 @@ bool session_lease_is_new(const struct cli_options *o, char ret_name[CONFIG_PATH
            errno == ENOENT;
 }
 
-const char *session_explain_no_config(void)
+void session_print_no_config(const char *verb)
 {
-    static char text[1024];
     _cleanup_(globfree) glob_t found = {};
     char names[768] = "", name[CONFIG_PATH_MAX];
     int r = find_configs(&found);
 
-    if (r == GLOB_NOMATCH)
-        return "no lease is set up in " SERVICE_CONFIG_DIR
-               "\n      do: give --config FILE, or see how to set one up: galera-lease enable --help";
+    if (r == GLOB_NOMATCH) {
+        output_message(verb, "no lease is set up in " SERVICE_CONFIG_DIR "\n"
+                             "give --config FILE, or see how to set one up: galera-lease enable --help");
+        return;
+    }
     for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
         if (session_lease_of_config(found.gl_pathv[i], name))
             strbuf_append_item(names, sizeof names, name);
-    return format_text(text, sizeof text, "which lease? give --config FILE or --lease NAME. %s%s",
-                       r == 0 ? "This host has: " : SERVICE_CONFIG_DIR " cannot be read", names);
+    output_message(verb, "which lease? give --config FILE or --lease NAME. %s%s",
+                   r == 0 ? "This host has: " : SERVICE_CONFIG_DIR " cannot be read", names);
 }
 
 int session_load_config_with_errors(const struct cli_options *o, bool verify_hooks, struct config *ret,
@@ -79,7 +80,8 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
 {
     if (o->config_path[0] == '\0') {
         errors->timing_invalid = true;
-        return output_fail(CLI_USAGE, "%s", session_explain_no_config());
+        session_print_no_config(NULL);
+        return CLI_USAGE;
     }
     int r = (verify_hooks && !o->has_command ? config_load : config_load_any)(
         o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
@@ -107,7 +109,7 @@ int session_load_config(const struct cli_options *o, bool verify_hooks, struct c
 
 static void print_unreadable(const char *prefix, const struct unreadable *file)
 {
-    output_error("%scannot read %s: %s\n      do: %s", prefix, file->path, unreadable_reason(file),
+    output_error("%scannot read %s: %s\n%s", prefix, file->path, unreadable_reason(file),
                  unreadable_remedy(file));
 }
 
@@ -381,7 +383,7 @@ int session_print_error(const char *what, int result, const struct blocking_erro
             ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
             : "");
     if (remedy)
-        fprintf(stderr, "      do: %s\n", remedy);
+        problem_print_remedy(stderr, "%s", remedy);
     if (result == BLOCKING_TIMEOUT)
         return CLI_TIMEOUT;
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;

@@ -114,7 +114,7 @@ enum device_state config_watchdog_probe(const struct config *c, struct problem *
 
     if (state == DEVICE_DENIED)
         return state;
-    snprintf(ret->reason, sizeof ret->reason, "%s", device_state_text(state));
+    snprintf(ret->text, sizeof ret->text, "%s", device_state_text(state));
     config_watchdog_format_remedy(c, state, facts.driver, facts.times.min_timeout_s, ret->remedy,
                                   sizeof ret->remedy);
     return state;
@@ -127,9 +127,9 @@ void config_watchdog_check(const struct config *c, struct config_errors *e)
     config_watchdog_probe(c, &w);
     bool needed = config_requires_watchdog(c), is_error = needed && w.remedy[0];
 
-    if (w.reason[0])
+    if (w.text[0])
         config_errors_add(e, is_error ? CONFIG_NONFATAL : CONFIG_WARNING,
                           "%s: %swatchdog: %s cannot be used: %s. A sidecar that starts now %s%s%s", c->file,
-                          is_error ? "" : "warning: ", c->watchdog_device, w.reason,
+                          is_error ? "" : "warning: ", c->watchdog_device, w.text,
                           needed ? "does not lead" : "leads without it", w.remedy[0] ? ". " : "", w.remedy);
 }

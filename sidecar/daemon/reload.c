@@ -194,8 +194,8 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] && !sc->lease.controller.stopped &&
         sc->lease.stop.phase != LEASE_STOP_FENCE)
         return (struct why_fixed){OBSTACLE_RESTART, "the old hooks must first undo what they have set up"};
-    if (o->type == OPTION_ADDRESSES && sc->lease.holding && r->address_problem.reason[0])
-        return (struct why_fixed){OBSTACLE_ADDRESS, r->address_problem.reason};
+    if (o->type == OPTION_ADDRESSES && sc->lease.holding && r->address_problem.text[0])
+        return (struct why_fixed){OBSTACLE_ADDRESS, r->address_problem.text};
     if (o->type == OPTION_ADDRESSES && !config_ttl_fits_floating_ip(r->config))
         return (struct why_fixed){OBSTACLE_RESTART,
                                   "the sidecar still runs with a ttl that is too short for it"};

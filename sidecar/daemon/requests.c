@@ -450,7 +450,7 @@ static bool is_forced(const struct rows_request *q)
 /* Finishes the request with @text, followed by the reason why the synced files are not stored. */
 static void finish_with_unstored_files(struct sidecar *sc, const char *text)
 {
-    const char *reason = sync_child_status(&sc->sync)->problem.reason;
+    const char *reason = sync_child_status(&sc->sync)->problem.text;
     char outcome[ROWS_TEXT_MAX + 1] = "";
 
     strbuf_append_or_cut(outcome, sizeof outcome, "%s. %s", text, reason[0] ? reason : "The time ran out");
@@ -484,10 +484,10 @@ static bool may_keep_address(struct sidecar *sc)
     }
     const struct problem *kept = floating_ips_kept(&sc->floating_ips);
 
-    if (kept && !kept->reason[0])
+    if (kept && !kept->text[0])
         return false;
     if (kept)
-        finish_request(sc, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s. %s", kept->reason, kept->remedy));
+        finish_request(sc, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s. %s", kept->text, kept->remedy));
     else if (clocks_boot_ns() - sc->requests.executed_ns > sc->config->timing.ttl_ns)
         finish_request(sc, "refused: the leader cannot read its addresses, and may keep a floating IP of its "
                            "successor (--force hands over anyway)");

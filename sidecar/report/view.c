@@ -157,7 +157,7 @@ bool view_summarise_sync(const struct view *v, const struct view_now *now, struc
     files->busiest[0] = '\0';
     utf8_copy(files->owner, sizeof files->owner, s->owner ? v->constants.member : v->details.unstored.name);
     utf8_copy(own.name, sizeof own.name, v->constants.member);
-    utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.reason : "");
+    utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.text : "");
     utf8_copy(own.remedy, sizeof own.remedy, s->problem.remedy);
     sync_summary_set_member(files, &v->details.unstored);
     sync_summary_set_member(files, &own);

@@ -171,8 +171,8 @@ static json_t *sync_json(const struct view *v)
 {
     const struct sync_status *s = &v->details.sync;
     json_t *o = json_pack("{s:s, s:b, s:b, s:s, s:s, s:b}", "state", sync_state_name(s->state), "may_lead",
-                          s->fit, "owner", s->owner, "problem", s->problem.reason, "remedy",
-                          s->problem.remedy, "missed_flush", v->details.missed_flush);
+                          s->fit, "owner", s->owner, "problem", s->problem.text, "remedy", s->problem.remedy,
+                          "missed_flush", v->details.missed_flush);
 
     json_object_set_new(o, "withheld", json_boolean(s->withheld));
     json_object_set_new(o, "snapshot", s->snapshot != 0 ? u64_json(s->snapshot) : json_null());

@@ -106,7 +106,7 @@ const char *advise(const char *text)
 
 const struct problem *advice_fill_problem(struct problem *kept, const struct problem *constant)
 {
-    if (!kept->reason[0])
-        problem_set(kept, "%s\n%s", constant->reason, advise(constant->remedy));
+    if (!kept->text[0])
+        problem_set(kept, "%s\n%s", constant->text, advise(constant->remedy));
     return kept;
 }

@@ -5,12 +5,15 @@
  */
 #include <stdint.h>
 
+#include "util/problem.h"
+
 #define POLLER_TEXT_MAX 1023
 
 struct poller_result {
     bool ok;
     uint64_t tag;                   /* set by the check: what it checked */
     char text[POLLER_TEXT_MAX + 1]; /* the reason for a failure, or the result */
+    struct problem problem;         /* instead of @text, for a failure with a remedy */
     uint64_t took_ns;               /* filled in by the poller */
 };
 

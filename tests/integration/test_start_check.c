@@ -74,9 +74,8 @@ static void assert_problem(const char *expected)
     struct problem problem = {};
     bool found = start_check_fails(&check, &config, &problem);
 
-    if (expected ? !found || !strstr(problem.reason, expected) || !problem.remedy[0] : found)
-        fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", problem.reason,
-                 problem.remedy);
+    if (expected ? !found || !strstr(problem.text, expected) || !problem.remedy[0] : found)
+        fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", problem.text, problem.remedy);
 }
 
 static void test_full_or_read_only_state_dir_is_found(void **state)

@@ -13,7 +13,7 @@
 static bool end_with(struct file_worker *k, enum sync_result result, const char *reason)
 {
     k->outcome.result = result;
-    snprintf(k->outcome.problem.reason, sizeof k->outcome.problem.reason, "%s", reason);
+    snprintf(k->outcome.problem.text, sizeof k->outcome.problem.text, "%s", reason);
     return true;
 }
 

@@ -149,7 +149,7 @@ static void end_step(struct world *w, struct host *h)
         simlog(w, host_name(h->index),
                "files: %s (%" PRIu64 ",%" PRIu64 ") %s, disk " TREE_FORMAT " notes %x",
                step_names[k->step.kind], at.epoch, at.number,
-               k->outcome.result == SYNC_OK ? "ok" : k->outcome.problem.reason, TREE_ARGS(f->disk.tree),
+               k->outcome.result == SYNC_OK ? "ok" : k->outcome.problem.text, TREE_ARGS(f->disk.tree),
                k->protocol.notes);
     f->facts.restore_failed |= k->step.kind == SYNC_STAGE && k->outcome.result > SYNC_RETRY;
     k->protocol.notes = 0;

@@ -57,6 +57,7 @@ unit_tests = {
   'parse': {'deps': [util_dep]},
   'plan': {'deps': [cli_dep]},
   'poller': {'deps': [util_dep]},
+  'problem': {'deps': [util_dep]},
   'reason': {'deps': [db_dep, core_dep]},
   'report': {'deps': [report_dep]},
   'report_readers': {'deps': [cli_dep, handlers_dep], 'link_args': ['-Wl,--wrap=lease_report_make'],

@@ -92,7 +92,7 @@ static void test_interface_follows_from_the_network(void **state)
 
         assert_ptr_equal(chosen, interfaces_find(&host, cases[i][1]));
         if (!chosen)
-            assert_contains(cases[i][0], problem.reason, cases[i][1]);
+            assert_contains(cases[i][0], problem.text, cases[i][1]);
     }
 }
 

@@ -290,7 +290,7 @@ static void test_unreached_node_is_explained_by_the_settings(void **state)
         assert_int_equal(
             unreached_explain_by(&cases[i].server, cases[i].endpoint, cases[i].is_same_host, &error, &cause),
             cases[i].reason != NULL);
-        assert_true(!cases[i].reason || strstr(cause.reason, cases[i].reason));
+        assert_true(!cases[i].reason || strstr(cause.text, cases[i].reason));
     }
 }
 

@@ -53,7 +53,7 @@ static void test_only_a_missing_or_empty_file_is_no_seed(void **state)
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         assert_int_equal(fsio_replace(SEED_PATH, texts[i], 20 * (i + 1), 0600, false), 0);
         assert_false(load(SYNC_FAILED).present);
-        assert_non_null(strstr(problem.reason, "is damaged"));
+        assert_non_null(strstr(problem.text, "is damaged"));
     }
     assert_int_equal(unlink(SEED_PATH), 0);
     assert_false(load(SYNC_OK).present);

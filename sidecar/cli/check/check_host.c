@@ -221,7 +221,7 @@ static void add_fault(const struct config *c, const struct problem *w, const cha
     findings_add(
         f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
         w->remedy[0] ? w->remedy : "fix that, set another watchdog_device, or set watchdog = \"off\"",
-        "it cannot be used%s: %s. %s", when, w->reason,
+        "it cannot be used%s: %s. %s", when, w->text,
         needed ? "This member does not lead" : "This host is not reset if its controller cannot be stopped");
 }
 
@@ -231,12 +231,12 @@ void check_watchdog(const struct check_facts *facts, struct findings *f)
     const struct problem *now = &h->watchdog, *next = &h->next_watchdog;
 
     if (!facts_sidecar_responds(h)) {
-        if (next->reason[0])
+        if (next->text[0])
             add_fault(facts->config, next, "", f);
     } else if (next->remedy[0]) {
         /* The running sidecar may have an earlier build or other times. */
-        add_fault(facts->config, next, now->reason[0] ? "" : " after a restart of the sidecar", f);
-    } else if (now->reason[0]) {
+        add_fault(facts->config, next, now->text[0] ? "" : " after a restart of the sidecar", f);
+    } else if (now->text[0]) {
         add_fault(facts->config, now, "", f);
     }
 }

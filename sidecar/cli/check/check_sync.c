@@ -48,8 +48,8 @@ static void check_this_host(const struct check_facts *facts, struct findings *f)
     if (s->key_forbidden)
         findings_add(f, FINDING_SKIP, TOPIC, s->key_file, NULL,
                      "this user may not read it: run check as the sidecar's user");
-    if (s->key_problem.reason[0])
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->key_problem.remedy, "%s", s->key_problem.reason);
+    if (s->key_problem.text[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->key_problem.remedy, "%s", s->key_problem.text);
     if (s->head == SYNC_HEAD_WRONG_KEY)
         findings_add(
             f, FINDING_FAIL, TOPIC, s->key_file,
@@ -72,8 +72,8 @@ static void check_disk(const struct check_facts *facts, struct findings *f)
     const struct sync_facts *s = &facts->sync;
     const struct config *c = facts->config;
 
-    if (s->seed_problem.reason[0])
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.reason);
+    if (s->seed_problem.text[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.text);
     if (facts->database.files.mode == SYNC_MODE_OFF)
         return;
     for (const struct hazard_facts *h = s->hazards; h < s->hazards + s->hazard_count; h++)
@@ -87,10 +87,10 @@ static void check_disk(const struct check_facts *facts, struct findings *f)
                          advise("on the leader, then on each other host: %s in %s, and run {enable}"),
                          h->changes, c->file),
             "%s", h->reason);
-    if (s->search_problem.reason[0])
+    if (s->search_problem.text[0])
         findings_add(f, s->key_forbidden ? FINDING_SKIP : FINDING_WARN, TOPIC, NULL,
                      s->key_forbidden ? NULL : s->search_problem.remedy,
-                     "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
+                     "it is unknown whether the synced paths hold a database: %s", s->search_problem.text);
 }
 
 /* Skips REVIEW_NO_START, because the sidecar itself reports what keeps it from starting the controller. */
@@ -99,16 +99,16 @@ static void check_access(const struct review *review, struct findings *f)
     for (enum review_topic topic = 0; topic < REVIEW_TOPICS; topic++) {
         const struct problem *p = &review->topics[topic];
 
-        if (!p->reason[0] || topic == REVIEW_NO_START)
+        if (!p->text[0] || topic == REVIEW_NO_START)
             continue;
         if (topic == REVIEW_UNKNOWN)
             findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the access to the synced files is unknown: %s",
-                         p->reason);
+                         p->text);
         else if (topic == REVIEW_PARENTS)
-            findings_add(f, FINDING_NOTE, TOPIC, NULL, p->remedy, "%s", p->reason);
+            findings_add(f, FINDING_NOTE, TOPIC, NULL, p->remedy, "%s", p->text);
         else
             findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_WARN_EXIT_0 : FINDING_WARN, TOPIC, NULL,
-                         p->remedy, "%s", p->reason);
+                         p->remedy, "%s", p->text);
     }
 }
 

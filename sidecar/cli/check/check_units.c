@@ -77,10 +77,10 @@ static void check_startable(const struct check_facts *facts, const struct unit_f
 
     if (u->startable == STARTABLE_NO && needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
-                     "%s: the controller cannot start here, so this member is not eligible", problem->reason);
+                     "%s: the controller cannot start here, so this member is not eligible", problem->text);
     else if (u->startable != STARTABLE_YES)
         findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, problem->remedy,
-                     "%s: the unit fails here, unless its start provides that program", problem->reason);
+                     "%s: the unit fails here, unless its start provides that program", problem->text);
 }
 
 /* systemd starts an enabled unit at boot, even without the lease. */
@@ -185,16 +185,16 @@ void check_units(const struct check_facts *facts, struct findings *f)
             check_autostart(facts, u, f);
     }
     for (const struct rival_unit *r = h->rivals.list; r < h->rivals.list + h->rivals.count; r++)
-        findings_add(f, FINDING_WARN, "unit", r->name, r->problem.remedy, "%s", r->problem.reason);
+        findings_add(f, FINDING_WARN, "unit", r->name, r->problem.remedy, "%s", r->problem.text);
     if (needs_gate(facts) || h->units[0].gated)
         check_shape(facts, f);
     for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
-        if (t->process.reason[0])
+        if (t->process.text[0])
             findings_add(f,
                          facts->config->health_url[0] ? FINDING_NOTE
                          : t->hides_parts             ? FINDING_WARN
                                                       : FINDING_WARN_EXIT_0,
-                         "unit", NULL, t->process.remedy, "%s", t->process.reason);
+                         "unit", NULL, t->process.remedy, "%s", t->process.text);
 }
 
 /* ---------------------------------------------------------------- shutdown and boot */
@@ -286,8 +286,8 @@ void check_boot(const struct check_facts *facts, struct findings *f)
     const char *service = FORMAT(UNIT_NAME_SIZE, "galera-lease@%s", facts->config->name);
 
     for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
-        if (t->boot.reason[0])
-            findings_add(f, FINDING_WARN, TOPIC, NULL, t->boot.remedy, "%s", t->boot.reason);
+        if (t->boot.text[0])
+            findings_add(f, FINDING_WARN, TOPIC, NULL, t->boot.remedy, "%s", t->boot.text);
     for (const struct unit_facts *u = h->units; u < h->units + h->unit_count; u++)
         if (u->is_volatile)
             findings_add(f, FINDING_WARN, TOPIC, u->name, "put its file into /etc/systemd/system",

@@ -43,7 +43,7 @@ static void read_status(struct check_facts *facts)
     utf8_copy(h->role, sizeof h->role, s.role);
     utf8_copy(h->reason, sizeof h->reason, s.why_not);
     utf8_copy(h->remedy, sizeof h->remedy, s.remedy);
-    utf8_copy(h->watchdog.reason, sizeof h->watchdog.reason, s.watchdog.fault);
+    utf8_copy(h->watchdog.text, sizeof h->watchdog.text, s.watchdog.fault);
     utf8_copy(h->watchdog.remedy, sizeof h->watchdog.remedy, s.watchdog.remedy);
     utf8_copy(h->health_error, sizeof h->health_error,
               strcmp(s.health, "unhealthy") == 0 ? s.health_text : "");

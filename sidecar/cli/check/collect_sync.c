@@ -64,7 +64,7 @@ static void read_head(struct store *store, struct check_facts *facts)
     if (facts->sync.head == SYNC_HEAD_VALID)
         r = compare_paths(store, facts->config, &facts->sync, &problem);
     if (r != SYNC_OK)
-        utf8_copy(facts->database.unknown[FACTS_PART_HEAD].text, FACTS_TEXT_MAX, problem.reason);
+        utf8_copy(facts->database.unknown[FACTS_PART_HEAD].text, FACTS_TEXT_MAX, problem.text);
 }
 
 /*

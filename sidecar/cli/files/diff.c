@@ -84,7 +84,7 @@ static int load_disk(struct files_job *job, struct side *ret)
     if (c->sync.count == 0)
         return output_fail(CLI_USAGE,
                            "%s has no option sync, so this host has no files to compare\n"
-                           "      do: name two snapshots, or run this on the leader",
+                           "name two snapshots, or run this on the leader",
                            c->file);
     strcpy(ret->name, "this host");
     for (size_t i = 0; i < c->sync.count; i++)
@@ -109,7 +109,7 @@ static int require_path(const struct diff *d, const char *path)
         return r;
     return output_fail(CLI_NO_LEADER,
                        "neither %s nor %s has %s\n"
-                       "      do: check the path, or leave out --path",
+                       "check the path, or leave out --path",
                        d->from.name, d->to.name, FILES_PRINTABLE(path));
 }
 
@@ -145,7 +145,7 @@ static int load_content(struct diff *d, const struct side *side, const struct ma
         if (!c)
             return output_fail(CLI_FAILED,
                                "%s is damaged at %s, or was just pruned\n"
-                               "      do: choose another snapshot, or other files with --path",
+                               "choose another snapshot, or other files with --path",
                                side->name, FILES_PRINTABLE(e->path));
         *binary = memchr(c->data, 0, c->size) != NULL;
         if (fsio_write_all(*ret_fd, (const char *)c->data, c->size) < 0)
@@ -171,8 +171,8 @@ static int run_diff(const struct diff *d, const char *path, int from_fd, int to_
     int status = subprocess_run(argv, &(struct subprocess_output){.fd = output_fd});
 
     if (status < 0)
-        return output_fail(CLI_FAILED, "cannot run the program diff: %s%s", strerror(-status),
-                           status == -ENOENT ? "\n      do: install the package diffutils" : "");
+        return output_fail(CLI_FAILED, "cannot run the program diff: %s\n%s", strerror(-status),
+                           status == -ENOENT ? "install the package diffutils" : "");
     if (!WIFEXITED(status) || WEXITSTATUS(status) > 1)
         return output_fail(CLI_FAILED, "the program diff has failed on %s", FILES_PRINTABLE(path));
     return CLI_OK;
@@ -294,15 +294,14 @@ static void note_old_disk(const struct diff *d)
     if (d->to.number != 0 || !files_are_on(f) || head == 0 || files_owned_here(f))
         return;
     fflush(stdout);
-    if (f->record_problem.reason[0])
-        output_error("it is unknown whether this host owns the files: %s", f->record_problem.reason);
+    if (f->record_problem.text[0])
+        output_error("it is unknown whether this host owns the files: %s", f->record_problem.text);
     else
         output_error("another host owns the files, so those of this host may be old");
     if (d->from.number != head)
-        fprintf(
-            stderr,
-            advise("      do: to compare with the newest snapshot: {files diff %" PRIu64 " %" PRIu64 "}\n"),
-            d->from.number, head);
+        problem_print(stderr,
+                      advise("\nto compare with the newest snapshot: {files diff %" PRIu64 " %" PRIu64 "}"),
+                      d->from.number, head);
 }
 
 int files_diff(struct files_job *job)

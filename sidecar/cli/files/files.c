@@ -62,11 +62,13 @@ int files_print_problem(enum sync_result result, const struct problem *p, const 
 {
     if (result == SYNC_OK)
         return CLI_OK;
-    const char *last = strrchr(p->reason, '?');
+    const char *last = strrchr(p->text, '?');
 
-    output_error("%s%s%s", p->reason, !effect ? "" : last && !last[1] ? " " : ". ", effect ? effect : "");
-    if (p->remedy[0])
-        fprintf(stderr, "      do: %s\n", p->remedy);
+    output_error("%s%s%s\n%s", p->text,
+                 !effect            ? ""
+                 : last && !last[1] ? " "
+                                    : ". ",
+                 effect ? effect : "", p->remedy);
     return result == SYNC_RETRY ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
@@ -143,7 +145,7 @@ int files_refuse_as_off(const struct files *f)
 {
     return output_fail(CLI_NO_LEADER,
                        "%s. " UNCHANGED "\n"
-                       "      do: %s, on the leader, or on the host that has the files",
+                       "%s, on the leader, or on the host that has the files",
                        f->store.stored.closed ? "file sync is turned off" : "no files are stored yet",
                        f->config->sync.count > 0 ? advise("{files seed}") : advise("{enable --sync PATH}"));
 }
@@ -173,11 +175,10 @@ int files_require_key(const struct files *f)
         return files_print_problem(SYNC_FAILED, &f->key_problem, UNCHANGED);
     if (f->store.stored.state != SYNC_HEAD_WRONG_KEY)
         return CLI_OK;
-    return output_fail(
-        CLI_FAILED,
-        "the stored files were encrypted with another key than that in %s. " UNCHANGED "\n"
-        "      do: Copy the key file from the leader with scp -p. If that key is lost: {files seed}",
-        f->settings.key_file);
+    return output_fail(CLI_FAILED,
+                       "the stored files were encrypted with another key than that in %s. " UNCHANGED "\n"
+                       "Copy the key file from the leader with scp -p. If that key is lost: {files seed}",
+                       f->settings.key_file);
 }
 
 int files_require_valid_head(const struct files *f)
@@ -187,19 +188,19 @@ int files_require_valid_head(const struct files *f)
     if (r != CLI_OK || f->store.stored.state == SYNC_HEAD_VALID)
         return r;
     return output_fail(CLI_FAILED, "the head of the stored files is damaged or forged. " UNCHANGED "\n"
-                                   "      do: run {files seed} on the host that led last, then repeat this");
+                                   "run {files seed} on the host that led last, then repeat this");
 }
 
 int files_require_whole(const struct files *f)
 {
-    if (f->record_problem.reason[0])
+    if (f->record_problem.text[0])
         return files_print_problem(SYNC_FAILED, &f->record_problem, UNCHANGED);
     if (!f->record.applying)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "the synced files on this host are half-applied: a start was interrupted while it "
                        "wrote them. " UNCHANGED "\n"
-                       "      do: let the lease start the controller here: that completes them. Or repair "
+                       "let the lease start the controller here: that completes them. Or repair "
                        "them with {files export N DIR}, and remove %s/record while no sidecar runs here",
                        f->settings.directory);
 }
@@ -345,9 +346,9 @@ void files_warn_of_access(struct files *f, const struct manifest *manifest)
 
     review_access(&f->settings.disk, manifest, &review);
     for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
-        if (p->reason[0])
-            output_error("%s: %s\n      do: %s", p == &review.topics[REVIEW_PARENTS] ? "note" : "warning",
-                         p->reason, p->remedy);
+        if (p->text[0])
+            output_error("%s: %s\n%s", p == &review.topics[REVIEW_PARENTS] ? "note" : "warning", p->text,
+                         p->remedy);
 }
 
 bool files_would_be_replaced(struct files *f)

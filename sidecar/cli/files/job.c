@@ -24,7 +24,7 @@ static int refuse_invalid_snapshot(const struct files_job *job)
     return output_fail(CLI_FAILED,
                        "snapshot %" PRIu64 " is damaged, or was encrypted with another key than that in "
                        "%s. " UNCHANGED "\n"
-                       "      do: choose another snapshot. If you have its key: export it with a copy of the "
+                       "choose another snapshot. If you have its key: export it with a copy of the "
                        "configuration, in which sync_key_file names that key",
                        job->number, f->settings.key_file);
 }
@@ -49,7 +49,7 @@ int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, st
     if (i == count)
         return output_fail(CLI_NO_LEADER,
                            "there is no snapshot %" PRIu64 ". " UNCHANGED "\n"
-                           "      do: {files} lists the snapshots that are kept",
+                           "{files} lists the snapshots that are kept",
                            job->number);
     if (!f->has_key)
         return files_require_key(f);
@@ -117,7 +117,7 @@ int files_paths_require_scope(const struct manifest *m, const char *path, const 
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
                        "%s is outside the synced paths of %s, or is excluded there. " UNCHANGED "\n"
-                       "      do: check the path. {files N} lists the files of a snapshot",
+                       "check the path. {files N} lists the files of a snapshot",
                        FILES_PRINTABLE(path), where);
 }
 
@@ -172,7 +172,7 @@ static int require_known(const struct files_job *job, const struct manifest *old
         return r;
     return output_fail(CLI_NO_LEADER,
                        "%s is neither in snapshot %" PRIu64 " nor in the newest one. " UNCHANGED "\n"
-                       "      do: {files diff %" PRIu64 " %" PRIu64 "} shows what has changed",
+                       "{files diff %" PRIu64 " %" PRIu64 "} shows what has changed",
                        FILES_PRINTABLE(path), job->number, job->number, files_head_number(f));
 }
 
@@ -228,7 +228,7 @@ static int refuse_parted(struct files_job *job, const struct manifest *older,
                 CLI_FAILED,
                 "%s is a SQLite database, and its journal or WAL is not synced in both snapshots. A restore "
                 "could damage it. " UNCHANGED "\n"
-                "      do: name only other files. To examine that database: {files export %" PRIu64 " DIR}",
+                "name only other files. To examine that database: {files export %" PRIu64 " DIR}",
                 FILES_PRINTABLE(e->path), job->number);
     }
     return r;
@@ -254,7 +254,7 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
     if (r == CLI_OK && f->head.path_count == 0)
         return output_fail(
             CLI_FAILED, "the newest snapshot is damaged, so the other files cannot be kept. " UNCHANGED "\n"
-                        "      do: run {files push} on the owner, or leave out --path");
+                        "run {files push} on the owner, or leave out --path");
     for (size_t i = 0; r == CLI_OK && i < job->path_count; i++)
         r = select_path(job, older, job->paths[i], ret);
     if (r == CLI_OK)
@@ -286,8 +286,7 @@ int files_paths_verify_journals(struct files_job *job, const struct manifest *ol
                 CLI_FAILED,
                 "snapshot %" PRIu64
                 " does not cover %s. That journal would stay, and damage the older database. " UNCHANGED "\n"
-                "      do: name only other files with --path. To get that database: {files export %" PRIu64
-                " DIR}",
+                "name only other files with --path. To get that database: {files export %" PRIu64 " DIR}",
                 job->number, FILES_PRINTABLE(journal->path), job->number);
     }
     return r;

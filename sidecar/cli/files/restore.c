@@ -48,7 +48,7 @@ static int verify_snapshot(struct files_job *job, const struct manifest *manifes
     utf8_copy(path, sizeof path, manifest_path_of_chunk(manifest, &chunks_next(&damaged, NULL)->id));
     return output_fail(CLI_FAILED,
                        "snapshot %" PRIu64 " is damaged%s%s. Nothing was changed\n"
-                       "      do: choose another snapshot",
+                       "choose another snapshot",
                        job->number, path[0] ? ", at " : "", path);
 }
 

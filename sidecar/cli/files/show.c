@@ -204,7 +204,7 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *overvi
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {};
 
     if (!f->has_key)
-        return f->key_problem.reason;
+        return f->key_problem.text;
     if (files_read(f) != CLI_OK)
         return "The head cannot be read";
     if (f->store.stored.state != SYNC_HEAD_VALID)
@@ -218,8 +218,8 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *overvi
         json_object_set_new(overview, "restore_partial",
                             json_boolean(f->store.stored.restore.only.count > 0));
     }
-    if (f->record_problem.reason[0])
-        return f->record_problem.reason;
+    if (f->record_problem.text[0])
+        return f->record_problem.text;
     if (f->record.applying)
         return "They are half-applied. A start on this host completes them";
     if (!files_owned_here(f) && !holds)
@@ -228,7 +228,7 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *overvi
         return advise("The newest snapshot cannot be read. Run {files push} on the owner");
     add_new_paths(f, json_object_get(overview, "new_paths"));
     if (files_scan(f, true, DISK_FINAL, &scan, problem) != SYNC_OK)
-        return problem->reason;
+        return problem->text;
     json_t *changes = json_array();
 
     manifest_compare(&f->head, &scan.manifest, add_change, changes);
@@ -312,7 +312,7 @@ static void print_member(const json_t *m)
                format_seconds((uint64_t)json_field_int(m, "unstored_s"), age));
     printf("%s%s\n", problem[0] ? ": " : "", problem);
     if (remedy[0])
-        printf("      do: %s\n", REPORT_ATTRIBUTE(json_field_text(m, "member"), remedy));
+        problem_print_remedy(stdout, "%s", REPORT_ATTRIBUTE(json_field_text(m, "member"), remedy));
 }
 
 static void print_cost(const json_t *overview)
@@ -324,8 +324,8 @@ static void print_cost(const json_t *overview)
     if (json_field_text(overview, "busiest_file")[0])
         printf("The busiest file is %s\n", json_field_text(overview, "busiest_file"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        printf("WARN  %s\n      do: %s\n", json_field_text(json_array_get(warnings, i), "text"),
-               json_field_text(json_array_get(warnings, i), "action"));
+        problem_print(stdout, "WARN  %s\n%s", json_field_text(json_array_get(warnings, i), "text"),
+                      json_field_text(json_array_get(warnings, i), "action"));
 }
 
 static int print_overview(const json_t *overview, const struct config *c)
@@ -360,9 +360,10 @@ static int print_overview(const json_t *overview, const struct config *c)
     for (size_t i = 0; i < json_array_size(new_paths); i++) {
         const char *path = json_string_value(json_array_get(new_paths, i));
 
-        printf(advise("%s does not move with the lease: the stored files lack that path\n"
-                      "      do: {enable --sync %s}, on the leader\n"),
-               path, SHELL_PATH(path));
+        problem_print(stdout,
+                      advise("%s does not move with the lease: the stored files lack that path\n"
+                             "{enable --sync %s}, on the leader"),
+                      path, SHELL_PATH(path));
     }
     if (obstacle[0])
         printf("This host's files are not compared: %s\n", obstacle);

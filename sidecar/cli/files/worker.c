@@ -45,7 +45,7 @@ int files_await_worker(const struct files *f)
 
     return output_fail(CLI_FAILED,
                        "the sidecar does not sync the files that %s names%s%s\n"
-                       "      do: {enable} reloads it, and its log shows the result. A sidecar of an earlier "
+                       "{enable} reloads it, and its log shows the result. A sidecar of an earlier "
                        "version needs a restart. Then repeat this",
                        c->file, status.reload_error[0] ? ": " : "", status.reload_error);
 }
@@ -72,7 +72,7 @@ static int print_timeout(const struct local_sync *v)
     return output_fail(CLI_TIMEOUT,
                        "the files are not stored within the time limit%s%s. The sidecar keeps trying: "
                        "{files} shows when they are",
-                       v->problem.reason[0] ? ": " : "", v->problem.reason);
+                       v->problem.text[0] ? ": " : "", v->problem.text);
 }
 
 static int print_no_worker(void)
@@ -80,7 +80,7 @@ static int print_no_worker(void)
     if (session_require_readable_files("it is unknown whether the files are stored") != CLI_OK)
         return CLI_FAILED;
     return output_fail(CLI_NO_LEADER, "no sidecar syncs files on this host, so nothing was stored\n"
-                                      "      do: start it: {enable}. Then repeat this");
+                                      "start it: {enable}. Then repeat this");
 }
 
 /* The worker removes the seed when all its paths are stored, or when another member has led. */
@@ -142,7 +142,7 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
     }
     if (!v.runs)
         return print_no_worker();
-    if (!v.problem.reason[0])
+    if (!v.problem.text[0])
         problem_set(&v.problem, advise("This host may not store files now\nRun {files}"));
     return files_print_problem(v.push_ok ? SYNC_OK : SYNC_FAILED, &v.problem, "The files are not stored");
 }

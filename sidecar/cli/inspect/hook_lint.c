@@ -98,7 +98,7 @@ bool hook_lint_search(const struct config *c, enum script_option hook, hook_lint
 static void add_error(struct hook_lint *lint, const struct problem *problem)
 {
     for (size_t i = 0; i < lint->error_count; i++)
-        if (strstr(lint->errors[i].reason, problem->reason))
+        if (strstr(lint->errors[i].text, problem->text))
             return;
     if (lint->error_count < HOOK_LINT_MAX)
         lint->errors[lint->error_count++] = *problem;
@@ -285,7 +285,7 @@ static void find_unsafe(const struct config *c, struct problem *ret)
 
     if (!runs_as_root(c) || process_conf_is_unsafe(c, ret))
         return;
-    for (enum script_option hook = 0; hook < SCRIPT_COMMANDS && !ret->reason[0]; hook++) {
+    for (enum script_option hook = 0; hook < SCRIPT_COMMANDS && !ret->text[0]; hook++) {
         shell_line_parse(scripts_value(&commands, hook), &line);
         if (others_can_change_any(&line, reason) &&
             !scripts_command_is_unsafe(&c->scripts, hook, &(struct problem){}))

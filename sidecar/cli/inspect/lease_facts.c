@@ -42,7 +42,7 @@ static void update_own_sync(const struct config *c, struct sync_summary *summary
     utf8_copy(own.name, sizeof own.name, c->member);
     utf8_copy(own.remedy, sizeof own.remedy, sync.problem.remedy);
     if (own.remedy[0]) /* a problem without a remedy is temporary */
-        utf8_copy(own.problem, sizeof own.problem, sync.problem.reason);
+        utf8_copy(own.problem, sizeof own.problem, sync.problem.text);
     sync_summary_set_member(summary, &own);
 }
 

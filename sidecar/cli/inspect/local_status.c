@@ -43,7 +43,7 @@ static void decode_sync(const json_t *sync, struct local_sync *ret)
     COPY_TEXT(ret->state, sync, "state");
     ret->stored = strcmp(ret->state, "stored") == 0;
     ret->unstored = strcmp(ret->state, "unstored") == 0;
-    COPY_TEXT(ret->problem.reason, sync, "problem");
+    COPY_TEXT(ret->problem.text, sync, "problem");
     COPY_TEXT(ret->problem.remedy, sync, "remedy");
 }
 

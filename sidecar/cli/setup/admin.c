@@ -38,13 +38,12 @@ void admin_advise_dba(const struct cli_options *o)
         arguments_append_flag(flags, sizeof flags, "change-password", NULL);
     if (o->given->experimental_pxc)
         arguments_append_flag(flags, sizeof flags, "dialect", "pxc");
-    fprintf(
-        stderr,
-        advise("      do: if a DBA runs the database, hand over the output of this command (docs/dba.md):\n"
-               "          {init --print-sql}%s\n"),
-        flags);
+    problem_print(stderr,
+                  advise("\nif a DBA runs the database, hand over the output of this command (docs/dba.md):\n"
+                         "{init --print-sql}%s"),
+                  flags);
     if (session_lease_is_new(o, lease))
-        fputs("          Then enable with --user " SETUP_USER " --password-file FILE\n", stderr);
+        fputs(PROBLEM_INDENT "Then enable with --user " SETUP_USER " --password-file FILE\n", stderr);
 }
 
 static bool is_denied(const struct blocking_error *e)
@@ -59,7 +58,7 @@ static bool is_denied(const struct blocking_error *e)
 static int print_denied(const struct cli_options *o, const struct blocking_error *e)
 {
     output_error("cannot use the database: %s: %s\n"
-                 "      do: check --user and --password-file. The account may not exist, or may need another "
+                 "check --user and --password-file. The account may not exist, or may need another "
                  "password, another OS user or TLS",
                  e->endpoint, e->text);
     admin_advise_dba(o);
@@ -71,7 +70,7 @@ static int print_unverified(const struct config *c, const struct blocking_error 
 {
     return output_fail(CLI_UNREACHABLE,
                        "cannot use the database: %s: %s. Nothing was changed\n"
-                       "      do: add --tls-ca FILE, with the CA of that server's certificate%s",
+                       "add --tls-ca FILE, with the CA of that server's certificate%s",
                        e->endpoint, e->text,
                        c->experimental_pxc ? ""
                                            : ". If it has none, give it one (docs/security.md). Or, in a "
@@ -210,21 +209,21 @@ int admin_refuse_short_password(const struct config *c)
     return output_fail(CLI_USAGE,
                        "with tls_by_password, the password in %s needs %d characters: a fake server can try "
                        "to guess it. Nothing was changed\n"
-                       "      do: echo \"Gl-$(openssl rand -hex 16)\" >%s\n"
-                       "          Copy that file to all hosts, and run {init --change-password}",
+                       "echo \"Gl-$(openssl rand -hex 16)\" >%s\n"
+                       "Copy that file to all hosts, and run {init --change-password}",
                        c->password_file, PASSWORD_TLS_LENGTH_MIN, SHELL_PATH(c->password_file));
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)
 {
     if (cluster_lacks_uuid(blocking_facts(db)))
-        return output_fail(CLI_FAILED, CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n"
-                                                               "      do: " CLUSTER_LACKS_UUID_REMEDY);
+        return output_fail(CLI_FAILED,
+                           CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n" CLUSTER_LACKS_UUID_REMEDY);
     return output_fail(
         CLI_FAILED,
         "the leases in this database belong to cluster %s, but %s is in another one, %s. Nothing was "
         "changed. If nodes of the other cluster still run, a second controller may run there\n"
-        "      do: if this node should be in that cluster, let it join again. If this cluster replaces that "
+        "if this node should be in that cluster, let it join again. If this cluster replaces that "
         "one (a restore, a new bootstrap), stop the old cluster's nodes, then repeat this with "
         "--accept-cluster",
         accepted, blocking_endpoint(db), blocking_facts(db)->cluster);

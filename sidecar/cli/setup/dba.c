@@ -70,7 +70,7 @@ static int verify_stored_password(const struct cli_options *o)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        SETUP_PASSWORD_FILE " %s, so the sidecar could not log in. Nothing was changed\n"
-                                           "      do: if no other lease uses that file, remove it",
+                                           "if no other lease uses that file, remove it",
                        r == ENDPOINT_OK ? "has another password" : endpoint_result_text(r));
 }
 

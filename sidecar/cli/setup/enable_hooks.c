@@ -201,13 +201,12 @@ static bool can_ask_check_hook(const struct config *c)
 
 static int refuse(const struct problem *problem, const char *more)
 {
-    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s%s", problem->reason,
-                       problem->remedy, more);
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n%s%s", problem->text, problem->remedy, more);
 }
 
 static void warn(const struct problem *problem)
 {
-    output_error("warning: %s\n      do: %s", problem->reason, problem->remedy);
+    output_error("warning: %s\n%s", problem->text, problem->remedy);
 }
 
 /* ---------------------------------------------------------------- mistakes */
@@ -226,11 +225,11 @@ static int verify_mistakes(struct enable_hooks *h)
 
     if (lint->error_count > 0 && (refuses || (h->options->adopt && !h->service->running)))
         return refuse(&lint->errors[0], "");
-    if (!lint->escape.reason[0])
+    if (!lint->escape.text[0])
         return CLI_OK;
     if (refuses && !c->controller_accept_risk && !c->controller_untracked)
         return refuse(&lint->escape, ". If that call does not concern the controller, add --accept-risk");
-    printf("Note: %s\n      do: %s\n", lint->escape.reason, lint->escape.remedy);
+    problem_print(stdout, "Note: %s\n%s", lint->escape.text, lint->escape.remedy);
     return CLI_OK;
 }
 
@@ -259,7 +258,7 @@ int enable_hooks_verify_host(struct enable_hooks *h)
     if (obstacle)
         return output_fail(CLI_USAGE,
                            "--adopt needs %s. Nothing was changed\n"
-                           "      do: correct that, or leave out --adopt",
+                           "correct that, or leave out --adopt",
                            obstacle);
     if (c->controller_command[0])
         r = stray_command_refuse(c->controller_command, &unknown);
@@ -306,8 +305,8 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
         return output_fail(
             CLI_FAILED,
             "the controller runs as %s, but root would run its scripts. Nothing was changed\n"
-            "      do: add --run-as with that user. If the start changes the user itself, add --run-as root",
-            pid_file_describe(f, problem.reason));
+            "add --run-as with that user. If the start changes the user itself, add --run-as root",
+            pid_file_describe(f, problem.text));
     return CLI_OK;
 }
 
@@ -328,7 +327,7 @@ static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "%s names a running controller, but %s. Nothing was changed\n"
-                       "      do: correct --check, or leave it out",
+                       "correct --check, or leave it out",
                        h->config->scripts.pid_file,
                        state == CONTROLLER_STOPPED ? "its check says that it is stopped" : reason);
 }
@@ -343,13 +342,13 @@ static int verify_new_lease(const struct enable_hooks *h, const struct membershi
                      (members->count > 0 && fsio_exists(h->config->file));
     const struct problem *first = h->lint.error_count > 0 ? &h->lint.errors[0] : &h->lint.unsafe;
 
-    if (!first->reason[0])
+    if (!first->text[0])
         return CLI_OK;
     if (!is_in_use)
         return refuse(first, "");
     for (size_t i = 0; i < h->lint.error_count; i++)
         warn(&h->lint.errors[i]);
-    if (h->lint.unsafe.reason[0])
+    if (h->lint.unsafe.text[0])
         warn(&h->lint.unsafe);
     return CLI_OK;
 }
@@ -382,7 +381,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
         return stray_command_refuse_for_scripts(c);
     return output_fail(CLI_FAILED,
                        "cannot tell whether the controller runs here: %s. Nothing was changed\n"
-                       "      do: let it exit with 0 if the controller runs, and with 3 if it is stopped. If "
+                       "let it exit with 0 if the controller runs, and with 3 if it is stopped. If "
                        "a stale pid file is the cause, add --pid-file",
                        h->unknown_reason);
 }
@@ -450,7 +449,8 @@ static void announce_running(const struct enable_hooks *h)
                "stop may take %s\n",
                limit);
     if (will_lead(h) && !can_adopt(h) && !find_adoption_obstacle(h->config))
-        printf("      do: if your fence kills all its processes at once, --adopt avoids that restart\n");
+        problem_print_remedy(stdout,
+                             "if your fence kills all its processes at once, --adopt avoids that restart");
 }
 
 void enable_hooks_announce(const struct enable_hooks *h)
@@ -465,8 +465,9 @@ void enable_hooks_announce(const struct enable_hooks *h)
         output_error("warning: cannot tell whether the controller runs here: %s. If it does, %s",
                      h->unknown_reason,
                      can_ask_check_hook(c) ? "it will be stopped" : "stop it first, or two will run");
-    printf("Note: only galera-lease may start the controller from now on\n"
-           "      do: turn its old start off on each host: a unit, an init script, rc.local or a cron job\n");
+    problem_print(stdout,
+                  "Note: only galera-lease may start the controller from now on\n"
+                  "turn its old start off on each host: a unit, an init script, rc.local or a cron job");
     fflush(stdout);
 }
 
@@ -479,7 +480,7 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
         return CLI_OK;
     if (pid == 0)
         output_error("warning: no pid file names the controller, so only your scripts can end its processes\n"
-                     "      do: %smake sure afterwards that none of the old ones is left",
+                     "%smake sure afterwards that none of the old ones is left",
                      uses_scripts(h->config) ? "name it with --pid-file, or " : "");
     if (!differs || !terminal_may_ask(h->options))
         return CLI_OK;
@@ -487,7 +488,7 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
 
     if (!terminal_confirm("Stop the controller now?"))
         return output_fail(CLI_FAILED, "not confirmed. Nothing was changed, and the controller runs on\n"
-                                       "      do: prepare the scripts, and repeat this command");
+                                       "prepare the scripts, and repeat this command");
     if (db)
         blocking_set_timeout(db, left_ns);
     return CLI_OK;
@@ -499,7 +500,7 @@ void enable_hooks_warn_about_rivals(const struct config *c)
 
     rival_units_find(c, &rivals);
     for (const struct rival_unit *r = rivals.list; r < rivals.list + rivals.count; r++)
-        output_error("warning: %s: %s\n      do: %s", r->name, r->problem.reason, r->problem.remedy);
+        output_error("warning: %s: %s\n%s", r->name, r->problem.text, r->problem.remedy);
 }
 
 void enable_hooks_warn_about_two(const struct enable_hooks *h)
@@ -509,7 +510,7 @@ void enable_hooks_warn_about_two(const struct enable_hooks *h)
         output_error(
             "WARNING: the controller runs on this host, and the lease does not control it. Another host "
             "holds the lease, so TWO CONTROLLERS MAY RUN NOW\n"
-            "      do: fix the above and enable again at once, or stop it here");
+            "fix the above and enable again at once, or stop it here");
 }
 
 static int record_identity(void *context)
@@ -537,11 +538,11 @@ static void print_way_back(const struct enable_hooks *h)
     if (h->state != CONTROLLER_RUNNING)
         return;
     if (uses_scripts(h->config))
-        fputs(advise("          To get the controller back as it was, without the lease: {disable} "
-                     "--start-as-before\n"),
+        fputs(advise(PROBLEM_INDENT "To get the controller back as it was, without the lease: {disable} "
+                                    "--start-as-before\n"),
               stderr);
     else
-        fputs(advise("          Before you start the controller by hand: {disable}\n"), stderr);
+        fputs(advise(PROBLEM_INDENT "Before you start the controller by hand: {disable}\n"), stderr);
 }
 
 static int print_failure(const struct enable_hooks *h, enum hook_kind hook, const char *cause)
@@ -553,21 +554,22 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
     if (config_is_address_only(c))
         return output_fail(CLI_FAILED,
                            "this host cannot serve the floating IP: %s\n"
-                           "      do: correct that. The sidecar keeps trying: {status} shows the result",
+                           "correct that. The sidecar keeps trying: {status} shows the result",
                            cause);
     output_error("%s: %s",
                  is_start ? "the controller's start has failed"
                           : "the restart has failed, because the stop is not confirmed",
                  cause);
     print_last_lines(h, hook, log);
-    fprintf(stderr,
-            "      do: %s. Its log has all output: %s\n"
-            "          After a change of %s: systemctl restart galera-lease@%s\n",
-            is_start ? "correct the start. The sidecar keeps trying"
-                     : "correct the scripts, and stop the controller by hand. The sidecar then starts it",
-            log, c->file, c->name);
+    problem_print_remedy(
+        stderr,
+        "%s. Its log has all output: %s\n"
+        "After a change of %s: systemctl restart galera-lease@%s",
+        is_start ? "correct the start. The sidecar keeps trying"
+                 : "correct the scripts, and stop the controller by hand. The sidecar then starts it",
+        log, c->file, c->name);
     if (is_start && c->driver == DRIVER_COMMAND)
-        fputs("          The command starts in /, without the variables of your shell\n", stderr);
+        fputs(PROBLEM_INDENT "The command starts in /, without the variables of your shell\n", stderr);
     if (is_start)
         print_way_back(h);
     return CLI_FAILED;
@@ -598,7 +600,7 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
         member_detail_has(&self->detail, CONDITION_PID_FILE))
         output_error("warning: the controller has escaped from galera-lease, or from its pid file\n"
-                     "      do: see galera-lease check --lease %s",
+                     "see galera-lease check --lease %s",
                      h->config->name);
     return CLI_OK;
 }
@@ -664,7 +666,7 @@ static int await_first_start(void *context)
             return CLI_OK;
     }
     output_error("warning: the controller has not passed its check yet\n"
-                 "      do: see galera-lease status --lease %s",
+                 "see galera-lease status --lease %s",
                  c->name);
     print_way_back(h);
     return CLI_OK;

@@ -159,8 +159,9 @@ static int refuse_flag(const struct config *c, const struct option_row *o)
 {
     fprintf(stderr, "%s: --%s does not change this file, which has ", c->file, o->flag.name);
     print_config_option(stderr, c, o);
-    fprintf(stderr, "\n      do: change %s there on every host, or leave out --%s. " UNCHANGED "\n", o->name,
-            o->flag.name);
+    fputc('\n', stderr);
+    problem_print_remedy(stderr, "change %s there on every host, or leave out --%s. " UNCHANGED, o->name,
+                         o->flag.name);
     return CLI_USAGE;
 }
 
@@ -344,7 +345,7 @@ int enable_config_verify_endpoints(const struct enable_config *e, struct blockin
         if (setup_probe_node(e->config, e->new_endpoints.text[i], blocking_facts(db)->cluster, &error))
             continue;
         if (unreached_explain(db, e->new_endpoints.text[i], &error, &cause))
-            output_error("%s: %s\n      do: %s", e->new_endpoints.text[i], cause.reason, cause.remedy);
+            output_error("%s: %s\n%s", e->new_endpoints.text[i], cause.text, cause.remedy);
         else
             session_print_connect_error(BLOCKING_UNREACHABLE, &error);
         return output_verb_fail(CLI_FAILED, "enable",
@@ -397,10 +398,11 @@ static int refuse_edit(const struct enable_config *e)
         const struct config_origin *origin = &c->origins[o - option_rows];
 
         if (o->type == OPTION_ENDPOINTS) {
-            fprintf(stderr, "      do: in %s, add the new nodes to endpoints\n", origin->file);
+            problem_print_remedy(stderr, "in %s, add the new nodes to endpoints", origin->file);
             continue;
         }
-        fprintf(stderr, "      do: in %s, write: ", origin->file);
+        problem_begin_remedy(stderr);
+        fprintf(stderr, "in %s, write: ", origin->file);
         print_config_option(stderr, c, o);
         fputc('\n', stderr);
     }

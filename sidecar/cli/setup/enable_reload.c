@@ -168,10 +168,12 @@ void enable_reload_print_note(const struct enable_reload *r, const char *added)
     const char *waiting = config_running_compare(r->config, &changes) ? changes.need_restart : added;
 
     if (waiting[0])
-        printf("Note: the sidecar keeps the old value of %s until it is restarted. On the leader a restart "
-               "moves %s\n"
-               "      do: systemctl restart %s\n",
-               waiting, setup_subject(r->config), r->service->name);
+        problem_print(
+            stdout,
+            "Note: the sidecar keeps the old value of %s until it is restarted. On the leader a restart "
+            "moves %s\n"
+            "systemctl restart %s",
+            waiting, setup_subject(r->config), r->service->name);
 }
 
 /* ---------------------------------------------------------------- as the service's reload */

@@ -45,7 +45,7 @@ int enable_room_verify(const struct cli_options *o, const struct config *c, stru
                        " connections at %s. That "
                        "is over half of its max_connections (%" PRIu64 "), so applications could be refused. "
                        "Nothing was changed\n"
-                       "      do: on each node that has less: %s",
+                       "on each node that has less: %s",
                        c->name, fullest.connections.needed, fullest.endpoint, fullest.connections.max,
                        connections_format_remedy(fullest.connections, remedy, sizeof remedy));
 }

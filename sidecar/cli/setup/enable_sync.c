@@ -124,21 +124,20 @@ static void print_remedy(const struct verdict *v)
     const struct enable_sync *s = v->sync;
 
     if (v->too_many) {
-        fprintf(
-            stderr,
-            "      do: sync each SQLite database with its whole directory, and no directory of a server\n");
+        problem_print_remedy(
+            stderr, "sync each SQLite database with its whole directory, and no directory of a server");
         return;
     }
     if (s->by_hand) {
-        fprintf(stderr, "      do: in %s, write:\n", s->config->file);
+        problem_print_remedy(stderr, "in %s, write:", s->config->file);
         config_edit_print_list(stderr, "sync", &v->paths);
         config_edit_print_list(stderr, "sync_exclude", &v->excludes);
         return;
     }
     for (size_t i = 0; i < v->unwanted.count; i++)
-        fprintf(stderr, "      do: first remove \"%s\" from sync_exclude in %s, on each host\n",
-                v->unwanted.text[i], s->config->file);
-    fputs("      do: ", stderr);
+        problem_print_remedy(stderr, "first remove \"%s\" from sync_exclude in %s, on each host",
+                             v->unwanted.text[i], s->config->file);
+    problem_begin_remedy(stderr);
     setup_print_command(s->options, &v->paths, v->paths.count + s->old_paths > 0 ? &v->excludes : NULL);
 }
 
@@ -193,16 +192,16 @@ static int verify_attributes(struct enable_sync *s, const struct manifest *scann
     if (r != CLI_OK || settings.paths.count == 0)
         return r;
     review_access(&settings, scanned, &review);
-    if (review.topics[REVIEW_UNKNOWN].reason[0])
+    if (review.topics[REVIEW_UNKNOWN].text[0])
         return files_print_problem(SYNC_FAILED, &review.topics[REVIEW_UNKNOWN], UNCHANGED);
     if (count == 0)
         return CLI_OK;
     if (count > ATTRIBUTES_SHOWN)
         output_error("there are %zu more such attributes", count - ATTRIBUTES_SHOWN);
-    fprintf(
+    problem_print_remedy(
         stderr,
-        "      do: leave those files out with %s, and deploy them to each host. Or remove what they do not "
-        "need: chmod ug-s FILE, setcap -r FILE, setfattr -x NAME FILE\n",
+        "leave those files out with %s, and deploy them to each host. Or remove what they do not "
+        "need: chmod ug-s FILE, setcap -r FILE, setfattr -x NAME FILE",
         s->by_hand ? "sync_exclude" : "--sync-exclude");
     return CLI_FAILED;
 }
@@ -224,12 +223,11 @@ static int refuse_unmounted(const char *path)
         if (r < 0 && r != -EHOSTDOWN)
             unreadable_note(name.word, -r);
         if (r == 0 && unit_info_loaded(&unit) && unit.fragment_path[0] && !unit_info_active(&unit))
-            return output_fail(
-                CLI_FAILED,
-                "the disk of the synced path %s is not mounted. " UNCHANGED "\n"
-                "      do: systemctl start '%s'. If that disk is gone for good, remove its unit "
-                "or its line in /etc/fstab, and run: systemctl daemon-reload",
-                path, unit.id);
+            return output_fail(CLI_FAILED,
+                               "the disk of the synced path %s is not mounted. " UNCHANGED "\n"
+                               "systemctl start '%s'. If that disk is gone for good, remove its unit "
+                               "or its line in /etc/fstab, and run: systemctl daemon-reload",
+                               path, unit.id);
     }
     return CLI_OK;
 }
@@ -244,7 +242,7 @@ static int refuse_deletion(struct enable_sync *s, const struct disk_mount *mount
     int r = files_read(f)
                 ?: files_print_problem(store_read_starts(&f->store, true, &problem), &problem, UNCHANGED);
 
-    s->keeps_files = f->record_problem.reason[0] || protocol_may_keep(&f->record, &s->seed, &f->store.stored);
+    s->keeps_files = f->record_problem.text[0] || protocol_may_keep(&f->record, &s->seed, &f->store.stored);
     /* Another disk at the same mount point gets the stored files (R18.2). */
     if (r != CLI_OK || !s->keeps_files || !mount->missing[0] || mount->same_point)
         return r;
@@ -352,7 +350,7 @@ static int verify_seed(struct enable_sync *s)
     if (membership_other_holds(s->lease, s->config))
         return output_fail(CLI_FAILED,
                            "%s holds the lease, so its files count, and not this host's. " UNCHANGED "\n"
-                           "      do: run this on %s. Then copy its configuration here, and run: "
+                           "run this on %s. Then copy its configuration here, and run: "
                            "galera-lease enable --lease %s",
                            s->lease->holder, s->lease->holder, s->config->name);
     return files_require_whole(&s->files);
@@ -376,7 +374,7 @@ static int verify_adoption(struct enable_sync *s)
         return output_fail(CLI_FAILED,
                            "no host has stored the synced files yet, so no member could lead, and the "
                            "controller would be stopped. " UNCHANGED "\n"
-                           "      do: to store this host's files, add --sync %s",
+                           "to store this host's files, add --sync %s",
                            SHELL_PATH(s->config->sync.text[0]));
     if (r != CLI_OK || plan != SYNC_PLAN_APPLY || (r = files_load_head(f)) != CLI_OK)
         return r;
@@ -386,7 +384,7 @@ static int verify_adoption(struct enable_sync *s)
         return r;
     return output_fail(CLI_FAILED,
                        "the controller runs here on files that differ from the stored ones. " UNCHANGED "\n"
-                       "      do: to get the stored files, stop the controller and enable again. To keep "
+                       "to get the stored files, stop the controller and enable again. To keep "
                        "this host's, first run: galera-lease files seed --lease %s",
                        s->config->name);
 }
@@ -413,7 +411,7 @@ static int decide_seed(struct enable_sync *s)
     if (f->head.path_count == 0)
         return output_fail(CLI_FAILED,
                            "the newest snapshot of the files is damaged. " UNCHANGED "\n"
-                           "      do: see how to repair it: galera-lease files --lease %s",
+                           "see how to repair it: galera-lease files --lease %s",
                            s->config->name);
     for (size_t i = 0; i < given->count; i++)
         s->seeds = s->seeds || !manifest_has_path(&f->head, given->text[i]);
@@ -518,10 +516,11 @@ void enable_sync_print_note(const struct enable_sync *s)
 
     if (c->sync.count == 0 || s->seeds || files_are_on(&s->files) || s->seed.present)
         return;
-    printf("Note: %s\n      do: on the leader, or on the host that has the files: galera-lease files seed "
-           "--lease %s\n",
-           s->files.store.stored.closed
-               ? "file sync is turned off, so each member leads with its own files"
-               : "no host has stored the synced files yet, so this member cannot lead",
-           c->name);
+    problem_print(stdout,
+                  "Note: %s\non the leader, or on the host that has the files: galera-lease files seed "
+                  "--lease %s",
+                  s->files.store.stored.closed
+                      ? "file sync is turned off, so each member leads with its own files"
+                      : "no host has stored the synced files yet, so this member cannot lead",
+                  c->name);
 }

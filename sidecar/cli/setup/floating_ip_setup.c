@@ -18,12 +18,12 @@
 
 static int refuse(const struct problem *problem)
 {
-    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", problem->reason, problem->remedy);
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n%s", problem->text, problem->remedy);
 }
 
 static void warn(const struct problem *problem, const char *consequence)
 {
-    output_error("warning: %s. %s\n      do: %s", problem->reason, consequence, problem->remedy);
+    output_error("warning: %s. %s\n%s", problem->text, consequence, problem->remedy);
 }
 
 /* ---------------------------------------------------------------- enable */
@@ -95,7 +95,7 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *
     if (r > 0)
         output_error("warning: %s answers for %s. Unless that is the leader, two hosts have the address "
                      "after a handover\n"
-                     "      do: make sure that the leader, %s, shows it: galera-lease status --lease %s",
+                     "make sure that the leader, %s, shows it: galera-lease status --lease %s",
                      mac, ADDRESS_TEXT(address), s->lease->holder, s->config->name);
     return CLI_OK;
 }
@@ -145,7 +145,7 @@ static int refuse_stray_neighbour(const struct config *c, const struct floating_
     return output_fail(
         CLI_FAILED,
         "the neighbour %s is no other machine on the link of a floating IP. Nothing was changed\n"
-        "      do: name a machine in that network, such as its router",
+        "name a machine in that network, such as its router",
         ADDRESS_TEXT(stray));
 }
 
@@ -212,9 +212,9 @@ int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, b
         /* An address that we did not add would stay on this host at a handover. */
         bool would_stay = foreign && !membership_other_holds(s->lease, s->config);
 
-        if (problem.reason[0] && (is_new || would_stay || (holds_lease(s) && !sidecar_has_them(s))))
+        if (problem.text[0] && (is_new || would_stay || (holds_lease(s) && !sidecar_has_them(s))))
             r = refuse(&problem);
-        else if (problem.reason[0])
+        else if (problem.text[0])
             warn(&problem, "This member cannot be elected");
         else if (!sidecar_has_them(s))
             r = refuse_if_in_use(s, db, interface, &ip->address, is_new);
@@ -318,7 +318,7 @@ int floating_ip_setup_make_permanent(void *config)
 
         if (place.interface && (!found || owned_has(c->run_dir, &ip->address)))
             make_permanent(c, found ? found : &place, found != NULL, &problem);
-        if (problem.reason[0])
+        if (problem.text[0])
             warn(&problem, "The controller runs without it");
     }
     return CLI_OK;

@@ -40,7 +40,7 @@ bool old_daemon_inspect(struct old_daemon *d, const struct config *c, pid_t pid)
         output_error(
             "warning: cannot look at the controller's process: %s. Your scripts will begin in /, without "
             "the environment, umask and limits of a login\n"
-            "      do: let the start and the stop set what they need",
+            "let the start and the stop set what they need",
             d->pid ? strerror(-r) : "no pid file names it");
         return true;
     }
@@ -76,7 +76,7 @@ int old_daemon_record(void *daemon)
     return r == 0 ? CLI_OK
                   : output_fail(CLI_FAILED,
                                 "cannot write to %s: %s. The controller runs on, without the lease\n"
-                                "      do: fix run_dir, and enable again",
+                                "fix run_dir, and enable again",
                                 run_dir, strerror(-r));
 }
 
@@ -97,10 +97,10 @@ int old_daemon_name_leftovers(void *daemon)
                         : "galera-lease: WARNING: these processes of the old start have outlived its stop: ",
                     (int)pidref_pid(*p), read_name(pidref_pid(*p), name));
     }
-    if (count > 0)
-        fputs(d->is_guessed ? ". No fence will find them, so THEIR WORK MAY RUN TWICE\n"
-                              "      do: if they belong to the controller, kill them now\n"
-                            : "\n",
-              stderr);
+    if (count > 0 && d->is_guessed)
+        problem_print(stderr, ". No fence will find them, so THEIR WORK MAY RUN TWICE\n"
+                              "if they belong to the controller, kill them now");
+    else if (count > 0)
+        fputc('\n', stderr);
     return CLI_OK;
 }

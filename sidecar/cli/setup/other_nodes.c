@@ -97,7 +97,7 @@ static int print_repairs(const struct findings *f, const char *own_name)
                             "init is done on %s, but each node keeps its own routines and grants. A takeover "
                             "through these endpoints can fail",
                             own_name);
-        fprintf(stderr, "FAIL  %s: %s\n      do: %s\n", one->where, one->text, one->remedy);
+        problem_print(stderr, "FAIL  %s: %s\n%s", one->where, one->text, one->remedy);
     }
     return r;
 }

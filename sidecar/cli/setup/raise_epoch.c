@@ -66,7 +66,7 @@ static int refuse_running_load(const char *sign)
 {
     return output_fail(CLI_FAILED,
                        "the load of a dump still runs: %s. Nothing was changed, and no member can lead\n"
-                       "      do: wait for its end, and repeat this command",
+                       "wait for its end, and repeat this command",
                        sign);
 }
 
@@ -105,7 +105,7 @@ int raise_epoch_require_ended_load(struct blocking *db, bool told)
     return output_fail(CLI_FAILED,
                        "a dump is being loaded, or its load has failed. Nothing was changed, and no "
                        "member can lead\n"
-                       "      do: wait for its end, and repeat this command. If it has failed, load it "
+                       "wait for its end, and repeat this command. If it has failed, load it "
                        "again. To go on with what it has left: {init --restored}");
 }
 

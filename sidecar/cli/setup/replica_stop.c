@@ -53,14 +53,14 @@ static int stop(const struct cli_options *o, struct blocking *db, const char *si
 
     output_error("%s. A replica that filters by table stops at our routines, and then gets none of your "
                  "rows (docs/dba.md)\n"
-                 "      do: run this once on each replica that has a filter",
+                 "run this once on each replica that has a filter",
                  sign);
-    replicas_print_step(stderr, blocking_facts(db)->server, "          ");
+    replicas_print_step(stderr, blocking_facts(db)->server, PROBLEM_INDENT);
     real_run.dry_run = false; /* a dry run fails only where the real one could not ask */
     if (terminal_may_ask(&real_run) && (o->dry_run || is_confirmed(db)))
         return CLI_OK;
     return output_fail(CLI_FAILED, "it is not confirmed that the replicas are ready. Nothing was changed\n"
-                                   "      do: once they are, or if none has a filter, repeat this with "
+                                   "once they are, or if none has a filter, repeat this with "
                                    "--replicas-ready");
 }
 

@@ -109,7 +109,7 @@ static bool plan_proxies(struct plan *plan, const struct config *c)
             wordlist_add(units, sizeof units, p->unit);
         else
             output_error("warning: a shutdown may stop %s, the way to the database, before the lease is "
-                         "released\n      do: see why: galera-lease check --lease %s",
+                         "released\nsee why: galera-lease check --lease %s",
                          p->unit, c->name);
     return units[0] ? plan_write(plan, path, FORMAT(sizeof old, PROXIES_HEADER "%s\n", units))
                     : plan_remove(plan, path);

@@ -173,7 +173,7 @@ static void print_left_out(struct first_host *f, const char *endpoint, const str
     struct problem cause;
 
     if (unreached_explain(f->db, endpoint, error, &cause)) {
-        printf("%s is left out: %s\n      do: %s\n", endpoint, cause.reason, cause.remedy);
+        problem_print(stdout, "%s is left out: %s\n%s", endpoint, cause.text, cause.remedy);
         return;
     }
     printf("%s is left out: %s\n", endpoint, error->text);
@@ -228,8 +228,8 @@ static void warn_about_missing_nodes(const struct first_host *f)
             f->lacks_tls ? " To avoid this, use TLS between the hosts (--tls-ca FILE)." : "");
     /* With a loopback address in bind_address, a node announces no address. So no probe has failed. */
     if (unreached_is_closed(f->db, &closed))
-        printf("Note: no other host can use the server at %s: it %s\n      do: %s\n",
-               blocking_endpoint(f->db), closed.reason, closed.remedy);
+        problem_print(stdout, "Note: no other host can use the server at %s: it %s\n%s",
+                      blocking_endpoint(f->db), closed.text, closed.remedy);
 }
 
 /* Checks whether init failed because another host, enabled at the same time, has made the account first. */
@@ -352,9 +352,9 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
         return output_fail(
             CLI_FAILED,
             "the server has generated its own certificates (%s), and they name no host. Nothing was changed\n"
-            "      do: give each node a certificate for its address. If all nodes have the same one, you can "
-            "add --tls-fingerprint HASH instead. In that directory, this shows it:\n"
-            "          " ENDPOINT_FINGERPRINT_COMMAND,
+            "give each node a certificate for its address. If all nodes have the same one, you can "
+            "add --tls-fingerprint HASH instead. In that directory, this shows "
+            "it:\n" ENDPOINT_FINGERPRINT_COMMAND,
             ca);
     f->lacks_tls = s->tls && !ca[0] && !s->tls_by_password;
     strcpy(f->cluster, blocking_facts(f->db)->cluster);

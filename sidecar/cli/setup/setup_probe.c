@@ -133,7 +133,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
     if (!path)
         return output_fail(false, "found no socket of a database server, at the usual paths or in the option "
                                   "files. Nothing was changed\n"
-                                  "      do: if this host has a server, start it, or add --socket PATH. Else "
+                                  "if this host has a server, start it, or add --socket PATH. Else "
                                   "name a node of the Galera cluster: --endpoint HOST:3306 [--tls-ca FILE]");
     snprintf(buf, size, "unix:%s", path);
     return may_use_socket(path) ||
@@ -200,9 +200,8 @@ int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
 
     query_text(db, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
     output_error("another host of this cluster has been enabled, and has the sidecars' password. Copy "
-                 "its configuration and enable this host with it:\n"
-                 "    scp -rp %s:/etc/galera-lease /etc/",
-                 setup_format_scp_host(address, host));
+                 "its configuration and enable this host with it:");
+    fprintf(stderr, "    scp -rp %s:/etc/galera-lease /etc/\n", setup_format_scp_host(address, host));
     fputs("    ", stderr);
     setup_print_command(o, &o->given->sync, &o->given->sync_exclude);
     fputs("If this controller has a lease with another name there, give that name with --lease. If no host "
@@ -230,7 +229,7 @@ static int verify_is_first_host(const struct cli_options *o, struct blocking *db
     return output_fail(CLI_FAILED,
                        "the account " SETUP_USER " exists with a password that this host lacks, but no "
                        "database galera_lease was seen. Nothing was changed\n"
-                       "      do: if another host has " SETUP_PASSWORD_FILE ", copy it here. Else add "
+                       "if another host has " SETUP_PASSWORD_FILE ", copy it here. Else add "
                        "--change-password");
 }
 
@@ -362,7 +361,7 @@ static int find_endpoints(const struct cli_options *o, struct blocking *db, stru
         return output_fail(CLI_FAILED,
                            "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
                            "a fake server. Nothing was changed\n"
-                           "      do: give the database servers certificates, or leave out --no-tls");
+                           "give the database servers certificates, or leave out --no-tls");
     for (char *rest = addresses, *address; (address = strsep(&rest, ", "));) {
         char *end = strrchr(address, ':');
 

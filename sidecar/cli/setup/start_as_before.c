@@ -28,7 +28,7 @@
 
 static int refuse(const char *reason, const char *remedy)
 {
-    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", reason, remedy);
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n%s", reason, remedy);
 }
 
 int start_as_before_verify(const struct cli_options *o, const struct config *c, const struct service *service)
@@ -41,7 +41,7 @@ int start_as_before_verify(const struct cli_options *o, const struct config *c, 
         return output_verb_fail(CLI_USAGE, "disable",
                                 "--start-as-before is only for a start script (--promote)");
     if (scripts_find_problem(&c->scripts, &problem))
-        return refuse(problem.reason, problem.remedy);
+        return refuse(problem.text, problem.remedy);
     int r = session_open_current(o, c, &db) ?: membership_read(db, c, &lease);
 
     if (r != CLI_OK || membership_retired_here(&lease, c))
@@ -149,7 +149,7 @@ static int await_daemon(const struct config *c, pid_t script)
     return output_fail(
         CLI_FAILED,
         "this host has left the lease, and ran promote_command. But its check finds no controller\n"
-        "      do: if none runs, start it yourself. The script's output: journalctl -t %s",
+        "if none runs, start it yourself. The script's output: journalctl -t %s",
         c->name);
 }
 
@@ -177,7 +177,7 @@ int start_as_before_run(void *config)
     if (state != CONTROLLER_STOPPED || find_user(c, &user) < 0)
         return output_fail(CLI_FAILED,
                            "this host has left the lease, but the controller is not started: %s\n"
-                           "      do: if it does not run, start it yourself",
+                           "if it does not run, start it yourself",
                            state == CONTROLLER_STOPPED ? "its user cannot be looked up" : reason);
     bool is_known = start_context_load(c->run_dir, user.uid, &old);
 

@@ -12,6 +12,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/problem.h"
 #include "util/wordlist.h"
 #include "util/run_dir.h"
 
@@ -167,10 +168,11 @@ static bool compare_environment(const struct start_context *x, const struct conf
               out);
     else if (count == 0)
         return false;
-    fprintf(out,
-            "\n      do: let the start and the stop set what they need, if they do not yet. For a profile, "
-            "begin both with: . ~%s/.profile;\n",
-            user.name[0] ? "" : "root");
+    fputc('\n', out);
+    problem_print_remedy(out,
+                         "let the start and the stop set what they need, if they do not yet. For a profile, "
+                         "begin both with: . ~%s/.profile;",
+                         user.name[0] ? "" : "root");
     return true;
 }
 
@@ -178,10 +180,10 @@ static bool compare_directory(const struct start_context *x, FILE *out)
 {
     if (strcmp(x->directory, "/") == 0)
         return false;
-    fprintf(out,
-            WARNING "the controller was started in the directory %s, but your scripts will begin in /\n"
-                    "      do: if they use a relative path, such as ./daemon, begin them with: cd %s &&\n",
-            SHELL_PATH(x->directory), SHELL_PATH(x->directory));
+    problem_print(out,
+                  WARNING "the controller was started in the directory %s, but your scripts will begin in /\n"
+                          "if they use a relative path, such as ./daemon, begin them with: cd %s &&",
+                  SHELL_PATH(x->directory), SHELL_PATH(x->directory));
     return true;
 }
 
@@ -189,10 +191,10 @@ static bool compare_umask(const struct start_context *x, mode_t next, FILE *out)
 {
     if (x->umask == next)
         return false;
-    fprintf(out,
-            WARNING "the controller has the umask %04o, but your scripts will get %04o\n"
-                    "      do: unless it sets that itself, begin its start with: umask %04o;\n",
-            x->umask, next, x->umask);
+    problem_print(out,
+                  WARNING "the controller has the umask %04o, but your scripts will get %04o\n"
+                          "unless it sets that itself, begin its start with: umask %04o;",
+                  x->umask, next, x->umask);
     return true;
 }
 
@@ -207,12 +209,12 @@ static bool compare_limit(const char *name, struct rlimit old, const char *servi
 
     if (next && parse_limit(next) >= old.rlim_cur)
         return false;
-    fprintf(out,
-            WARNING "the controller has %s=%s, but your scripts will get %s\n"
-                    "      do: unless it raises that itself, add %s=%s:%s below [Service] on each host: "
-                    "systemctl edit galera-lease@%s\n",
-            name, LIMIT_TEXT(old.rlim_cur), next ? LIMIT_TEXT(parse_limit(next)) : "an unknown limit", name,
-            LIMIT_TEXT(old.rlim_cur), LIMIT_TEXT(old.rlim_max), lease);
+    problem_print(out,
+                  WARNING "the controller has %s=%s, but your scripts will get %s\n"
+                          "unless it raises that itself, add %s=%s:%s below [Service] on each host: "
+                          "systemctl edit galera-lease@%s",
+                  name, LIMIT_TEXT(old.rlim_cur), next ? LIMIT_TEXT(parse_limit(next)) : "an unknown limit",
+                  name, LIMIT_TEXT(old.rlim_cur), LIMIT_TEXT(old.rlim_max), lease);
     return true;
 }
 
@@ -224,10 +226,10 @@ unsigned start_context_compare(const struct start_context *x, const struct confi
 
     count += compare_directory(x, out);
     if (sscanf(find_line(service, "UMask=") ?: "", "%o", &mask) != 1) {
-        fprintf(out,
-                WARNING "it is unknown which umask and limits your scripts will get\n"
-                        "      do: compare the controller's with: systemctl show galera-lease@%s\n",
-                c->name);
+        problem_print(out,
+                      WARNING "it is unknown which umask and limits your scripts will get\n"
+                              "compare the controller's with: systemctl show galera-lease@%s",
+                      c->name);
         return count + 1;
     }
     count += compare_umask(x, mask, out);

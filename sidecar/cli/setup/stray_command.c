@@ -160,7 +160,7 @@ int stray_command_refuse_for_scripts(const struct config *c)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "%s runs as process %d, but %s %s. A second copy would start. Nothing was changed\n"
-                       "      do: correct %s. If that process is not this controller, add --accept-risk",
+                       "correct %s. If that process is not this controller, add --accept-risk",
                        stray.program, stray.pid, c->scripts.pid_file[0] ? c->scripts.pid_file : "the check",
                        c->scripts.pid_file[0] ? "does not name it" : "says that nothing runs",
                        c->scripts.pid_file[0] ? "--pid-file" : "--check");

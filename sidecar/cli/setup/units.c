@@ -67,7 +67,9 @@ static void find_problems(struct shape *shape, const char *run_dir, struct shape
 
 static void print_problem(const char *prefix, const struct shape_problem *p)
 {
-    output_error("%s%s %s\n%s      do: %s", prefix, p->unit, p->reason, p->commands, p->remedy);
+    output_error("%s%s %s", prefix, p->unit, p->reason);
+    fputs(p->commands, stderr);
+    problem_print_remedy(stderr, "%s", p->remedy);
 }
 
 static void warn_about_problems(const struct shape_problems *problems)
@@ -247,8 +249,8 @@ void units_plan_stop(struct plan *plan, const struct config *c, const struct uni
 
 static void warn_of(const struct problem *problem)
 {
-    if (problem->reason[0])
-        output_error("warning: %s\n      do: %s", problem->reason, problem->remedy);
+    if (problem->text[0])
+        output_error("warning: %s\n%s", problem->text, problem->remedy);
 }
 
 static void warn_of_faults(const struct unit_set *set, const struct unit_info *u)
@@ -257,7 +259,7 @@ static void warn_of_faults(const struct unit_set *set, const struct unit_info *u
 
     if (!unit_info_active(u) && !drop_in_is_loaded(u))
         output_error("warning: %s does not run here, so this member is not eligible\n"
-                     "      do: systemctl enable --now %s",
+                     "systemctl enable --now %s",
                      u->id, u->id);
     trackable_check(set, u, &faults);
     warn_of(&faults.boot);
@@ -272,7 +274,7 @@ static int refuse_unloaded(const struct unit_info *u)
     return output_fail(
         CLI_FAILED,
         "%s is not installed here%s Nothing was changed\n"
-        "      do: correct --track-unit, or install that unit",
+        "correct --track-unit, or install that unit",
         u->id, misspelt ? FORMAT(UNIT_NAME_SIZE + 32, ". Did you mean %s?", similar) : ", or is masked.");
 }
 

@@ -107,7 +107,7 @@ static void refuse_moved_directory(struct plan *plan, const struct unit_info *u)
     output_error(
         "%s runs with DynamicUser=. If its RuntimeDirectory= were synced now, its next ExecReload= or "
         "ExecStop= would lock it out of that directory. Nothing was changed\n"
-        "      do: stop the unit, or let another host lead, and enable again. That stop removes the "
+        "stop the unit, or let another host lead, and enable again. That stop removes the "
         "directory, so first copy what you need",
         u->id);
     plan->refused = true;

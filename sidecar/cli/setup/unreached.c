@@ -59,7 +59,7 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
     if (!answer_connection_lost(error->error))
         return false;
     if (describe_closed(s, &closed) && endpoint_is_remote(&e))
-        return problem_set(ret, "%s. %s %s\n%s", error->text, whose, closed.reason, closed.remedy);
+        return problem_set(ret, "%s. %s %s\n%s", error->text, whose, closed.text, closed.remedy);
     if (is_same_host && binds_other_address(s->bind_address, e.host))
         return problem_set(ret, "%s. %s listens only on %s\n" CHANGE_BIND, error->text, whose,
                            s->bind_address);

@@ -56,10 +56,8 @@ static void format_summary(const struct findings *f, char *buf, size_t size)
 
 static void print_finding(const struct finding *finding)
 {
-    printf("%-4s  %s%s%s: %s\n", finding_level_name(finding->level), finding->topic,
-           finding->where[0] ? " " : "", finding->where, finding->text);
-    if (finding->remedy[0])
-        printf("      do: %s\n", finding->remedy);
+    problem_print(stdout, "%-4s  %s%s%s: %s\n%s", finding_level_name(finding->level), finding->topic,
+                  finding->where[0] ? " " : "", finding->where, finding->text, finding->remedy);
 }
 
 static void print_text(const char *lease, const struct findings *f, int code)
@@ -208,13 +206,13 @@ static void lint_hooks(const struct config *c, struct findings *f)
     hook_lint_run(c, &lint);
     for (size_t i = 0; i < lint.error_count; i++)
         findings_add(f, c->is_shipped[SCRIPT_PROMOTE] && !lint.only_warns ? FINDING_FAIL : FINDING_WARN,
-                     "hooks", NULL, lint.errors[i].remedy, "%s", lint.errors[i].reason);
-    if (lint.unsafe.reason[0])
-        findings_add(f, FINDING_FAIL, "hooks", NULL, lint.unsafe.remedy, "%s", lint.unsafe.reason);
-    if (lint.escape.reason[0])
+                     "hooks", NULL, lint.errors[i].remedy, "%s", lint.errors[i].text);
+    if (lint.unsafe.text[0])
+        findings_add(f, FINDING_FAIL, "hooks", NULL, lint.unsafe.remedy, "%s", lint.unsafe.text);
+    if (lint.escape.text[0])
         findings_add(
             f, c->controller_untracked || c->controller_accept_risk ? FINDING_NOTE : FINDING_WARN_EXIT_0,
-            "hooks", NULL, lint.escape.remedy, "%s", lint.escape.reason);
+            "hooks", NULL, lint.escape.remedy, "%s", lint.escape.text);
 }
 
 /* Hooks, password file, certificates: as this user sees them. */
@@ -260,8 +258,8 @@ static void check_floating_ips(const struct config *c, struct findings *f)
         reported = local_status_fresh(c).floating_ips;
     if (!config_find_floating_ip_problem(c, &problem))
         problem_set(&problem, "%s\n%s", reported.problem, reported.remedy);
-    if (problem.reason[0]) {
-        findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.reason);
+    if (problem.text[0]) {
+        findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.text);
         return;
     }
     for (const struct view_floating_ip *ip = reported.list; ip < reported.list + reported.count; ip++)
@@ -294,10 +292,12 @@ int verb_check(const struct cli_options *o)
     static struct findings f;
     static char password[ENDPOINT_PASSWORD_MAX + 1];
 
-    if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0)
-        return output_verb_fail(CHECK_UNKNOWN, "check", "%s%s%s", o->config_path,
-                                o->config_path[0] ? ": " : "",
-                                o->config_path[0] ? strerror(errno) : session_explain_no_config());
+    if (o->config_path[0] == '\0') {
+        session_print_no_config("check");
+        return CHECK_UNKNOWN;
+    }
+    if (access(o->config_path, R_OK) < 0)
+        return output_verb_fail(CHECK_UNKNOWN, "check", "%s: %s", o->config_path, strerror(errno));
     if (!read_config(o, &config, &f))
         return print_result(o, config.name[0] ? config.name : o->config_path, &f, false);
     bool unreadable_password = config.password_file[0] && geteuid() != 0 &&

@@ -48,7 +48,7 @@ static int read_host(struct disable *d)
     if (status.exists && !status.fresh && status_file_disk_full(c->run_dir))
         return output_fail(CLI_FAILED,
                            "%s is full, so it is unknown whether this member leads\n"
-                           "      do: free some space there, and repeat this",
+                           "free some space there, and repeat this",
                            c->run_dir);
     units_deinit(&d->units);
     int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
@@ -179,13 +179,12 @@ static int push_files(void *context)
                      "them: {files push}");
     else if (files_push(&d->config, LEASE_FLUSH_NS, false) == CLI_OK)
         return CLI_OK;
-    return output_fail(
-        CLI_FAILED,
-        "nothing was changed: the next leader would lack this host's changes\n"
-        "      do: fix that, or give the changes up in one of two ways\n"
-        "          Hand over with the last snapshot: galera-lease step-down --force --lease %s\n"
-        "          Let each member use its own files: galera-lease files off --reason TEXT --lease %s",
-        d->config.name, d->config.name);
+    return output_fail(CLI_FAILED,
+                       "nothing was changed: the next leader would lack this host's changes\n"
+                       "fix that, or give the changes up in one of two ways\n"
+                       "Hand over with the last snapshot: galera-lease step-down --force --lease %s\n"
+                       "Let each member use its own files: galera-lease files off --reason TEXT --lease %s",
+                       d->config.name, d->config.name);
 }
 
 /*
@@ -197,8 +196,8 @@ static void plan_push_if_failing(struct plan *plan, struct disable *d)
     const struct local_sync sync = local_status_fresh(&d->config).sync;
 
     d->had_files = d->had_files || (sync.runs && d->facts.leads);
-    if (sync.problem.reason[0] && sync.unstored && (d->facts.leads || sync.owner)) {
-        plan_call(plan, push_files, d, "store the files first: %s", sync.problem.reason);
+    if (sync.problem.text[0] && sync.unstored && (d->facts.leads || sync.owner)) {
+        plan_call(plan, push_files, d, "store the files first: %s", sync.problem.text);
         plan_set_progress(plan, "storing the files");
     }
 }
@@ -219,8 +218,8 @@ static int verify_files_of_last_member(const struct disable *d)
     if (r == CLI_OK && d->facts.db_answered && files_read(&f) == CLI_OK && files_are_on(&f) &&
         !files_owned_here(&f))
         output_error("warning: another host has stored the newest files, and this host's may be older\n"
-                     "      do: list the snapshots: galera-lease files --lease %s\n"
-                     "          Write one out: galera-lease files export N DIRECTORY --lease %s",
+                     "list the snapshots: galera-lease files --lease %s\n"
+                     "Write one out: galera-lease files export N DIRECTORY --lease %s",
                      d->config.name, d->config.name);
     files_deinit(&f);
     return r;
@@ -237,7 +236,7 @@ static int print_unstored_files(const struct disable *d)
         CLI_FAILED,
         "this host is disabled, but its last changes of the synced files are not stored. The next "
         "leader starts without them\n"
-        "      do: they are still on this host: copy what is needed to the leader. To see why they were not "
+        "they are still on this host: copy what is needed to the leader. To see why they were not "
         "stored: galera-lease history --lease %s",
         d->config.name);
 }
@@ -293,11 +292,11 @@ static enum liveness find_successor(struct disable *d)
 static const char *advise_start(const struct config *c)
 {
     if (config_driver(c)->wraps_scripts && !getenv("DPKG_MAINTSCRIPT_NAME"))
-        return "\n      do: to start it again without the lease, add --start-as-before";
+        return "to start it again without the lease, add --start-as-before";
     if (config_driver(c)->wraps_scripts)
-        return "\n      do: if no other host runs it, start it again with your start script";
+        return "if no other host runs it, start it again with your start script";
     return c->driver == DRIVER_COMMAND
-               ? "\n      do: to run it without the lease, give its command a systemd unit on one host"
+               ? "to run it without the lease, give its command a systemd unit on one host"
                : "";
 }
 
@@ -321,7 +320,7 @@ static int confirm_loss(struct disable *d)
     fflush(stdout);
     if (successor == LIVENESS_ALIVE)
         return CLI_OK;
-    output_error("warning: %s no host %s %s afterwards%s",
+    output_error("warning: %s no host %s %s afterwards\n%s",
                  d->ends_service ? "no other member can lead, so" : "if no other member can lead,",
                  config_driver(c)->words->runs, config_driver(c)->words->subject, advise_start(c));
     if (terminal_may_ask(d->options) && !terminal_confirm("Disable anyway?"))
@@ -423,7 +422,7 @@ static int require_confirmed_stop(const struct config *c)
         return CLI_OK;
     return output_fail(CLI_FAILED, "this host is disabled, but the stop of its controller is not confirmed. "
                                    "Another host may start a second one\n"
-                                   "      do: stop the controller here by hand now");
+                                   "stop the controller here by hand now");
 }
 
 static void warn_of_forced_stop(const struct config *c)

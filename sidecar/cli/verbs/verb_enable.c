@@ -68,7 +68,7 @@ static int run_selftest(void *context)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "the cluster has not passed the selftest, so enable has started no sidecar\n"
-                       "      do: remove the cause, and enable again%s",
+                       "remove the cause, and enable again%s",
                        e->required ? "" : ". To accept the risk, add --no-selftest");
 }
 
@@ -156,7 +156,7 @@ static int choose_config(struct enable *e)
         return output_fail(
             CLI_USAGE,
             "%s: cannot be read: No such file or directory\n"
-            "      do: copy it from a host that has the lease %s. For a new lease, name its controller with "
+            "copy it from a host that has the lease %s. For a new lease, name its controller with "
             "--unit, --command or --promote. A lease that only chooses a host needs --command 'sleep "
             "infinity'",
             o->config_path, lease);
@@ -178,8 +178,7 @@ static int verify_watchdog(const struct config *c)
 
     if (c->timing.quick_ttl_ns == 0 || config_watchdog_probe(c, &problem) != DEVICE_TOO_SLOW)
         return CLI_OK;
-    return output_fail(CLI_USAGE,
-                       "the watchdog %s cannot keep a quick ttl of %s. Nothing was changed\n      do: %s",
+    return output_fail(CLI_USAGE, "the watchdog %s cannot keep a quick ttl of %s. Nothing was changed\n%s",
                        c->watchdog_device, FORMAT_DURATION(c->timing.quick_ttl_ns), problem.remedy);
 }
 
@@ -195,7 +194,7 @@ static int verify_running_build(const struct enable *e)
     return output_fail(
         CLI_FAILED,
         "this host's sidecar runs another build, or has read another file. Nothing was changed\n"
-        "      do: galera-lease switchover --lease %s, and then repeat this command",
+        "galera-lease switchover --lease %s, and then repeat this command",
         e->config.name);
 }
 
@@ -251,8 +250,8 @@ static int verify_retirement(const struct enable *e)
         CLI_FAILED,
         "the lease %s is retired: its last member, %s, may run the controller without it. Nothing was "
         "changed\n"
-        "      do: on that host, first run: galera-lease enable --lease %s\n"
-        "          If that host is gone, or you have stopped and disabled the controller there, add "
+        "on that host, first run: galera-lease enable --lease %s\n"
+        "If that host is gone, or you have stopped and disabled the controller there, add "
         "--i-stopped-it here",
         e->config.name, e->lease.retired_by, e->config.name);
 }
@@ -278,7 +277,7 @@ static int verify_duplicate_name(const struct enable *e, struct blocking *db)
                            c->member);
     return output_fail(CLI_DUPLICATE_NAME,
                        "a sidecar on another host has this member's name, %s. Nothing was changed\n"
-                       "      do: set member to another name in %s",
+                       "set member to another name in %s",
                        c->member, c->file);
 }
 
@@ -402,12 +401,11 @@ static int revive_when_controlled(void *context)
         if (wordlist_has("follower promoting leader", service_read_role(c, role)))
             return revive_for_all(context);
     } while (wait_again(&wait));
-    return output_fail(
-        CLI_TIMEOUT,
-        "the sidecar has neither taken over nor stopped the controller, so no other member "
-        "may lead yet\n"
-        "      do: remove the cause, and enable again. To see it: galera-lease status --lease %s",
-        c->name);
+    return output_fail(CLI_TIMEOUT,
+                       "the sidecar has neither taken over nor stopped the controller, so no other member "
+                       "may lead yet\n"
+                       "remove the cause, and enable again. To see it: galera-lease status --lease %s",
+                       c->name);
 }
 
 static void plan_files(struct plan *plan, struct enable *e)
@@ -501,7 +499,7 @@ static void warn_about_side_effects(const struct enable *e)
     enable_hooks_announce(&e->hooks);
     if (e->lease.stopped)
         output_error("warning: the lease %s is stopped, so %s %s\n"
-                     "      do: to end the stop: galera-lease start --lease %s",
+                     "to end the stop: galera-lease start --lease %s",
                      c->name, controller,
                      config_is_address_only(c) ? "is on no host"
                      : may_run                 ? "is stopped here, too"
@@ -549,7 +547,7 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
         return;
     output_error(
         "WARNING: %s runs on this host, and the lease does not control it. %s TWO CONTROLLERS MAY RUN NOW\n"
-        "      do: fix the above and enable again at once, or: systemctl stop %s",
+        "fix the above and enable again at once, or: systemctl stop %s",
         now.set.units[0].id, other_holds ? "Another host holds the lease, so" : "If another host is enabled,",
         now.names);
 }
@@ -607,12 +605,12 @@ static void warn_about_database(const struct config *c)
         const struct finding *one = &findings.list[i];
 
         if (i >= notes)
-            output_error("warning: %s: %s\n      do: %s", one->where, one->text, one->remedy);
+            output_error("warning: %s: %s\n%s", one->where, one->text, one->remedy);
         else if (one->level != FINDING_OK && !one->remedy[0] && one->where[0])
             printf("Note: %s: %s\n", one->where, one->text);
         else if (one->remedy[0])
-            printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text,
-                   one->remedy);
+            problem_print(stdout, "Note: %s%s%s\n%s", one->where, one->where[0] ? ": " : "", one->text,
+                          one->remedy);
     }
 }
 

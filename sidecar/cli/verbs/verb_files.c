@@ -40,7 +40,7 @@ static int verify_export_directory(const struct files_job *job)
         CLI_USAGE,
         "that directory overlaps the synced path %s, so the copy could become a part of the controller's "
         "files. " UNCHANGED "\n"
-        "      do: name a new directory elsewhere. To use that snapshot: {files restore %" PRIu64 "}",
+        "name a new directory elsewhere. To use that snapshot: {files restore %" PRIu64 "}",
         synced, job->number);
 }
 
@@ -114,7 +114,7 @@ static int push(struct files_job *job)
                            owner);
     if (files_is_forbidden(FSIO_PATH(c->run_dir, RUN_SYNC_FIFO), W_OK))
         return output_fail(CLI_FAILED, "this user may not give orders to the sidecar, so nothing was stored\n"
-                                       "      do: run this as root");
+                                       "run this as root");
     r = files_push(c, f->options->timeout_ns, f->options->timeout_given);
     if (r == CLI_OK)
         r = files_read(f);
@@ -155,7 +155,7 @@ static int verify_seed(struct files *f, struct membership *ret_lease, bool sidec
     if (membership_other_holds(ret_lease, c))
         return output_fail(CLI_FAILED,
                            "%s holds the lease, so its files count, and not this host's. " UNCHANGED "\n"
-                           "      do: run this on %s. To use this host's files: {stop} --reason TEXT && "
+                           "run this on %s. To use this host's files: {stop} --reason TEXT && "
                            "{files seed} && {start}",
                            ret_lease->holder, ret_lease->holder);
     if (!f->has_key && !(files_key_is_missing(f) && f->store.stored.state == SYNC_HEAD_NONE)) {

@@ -79,7 +79,7 @@ static int find_account_hosts(const struct cli_options *o, const struct config *
             CLI_FAILED,
             "it is unknown from which hosts %s may log in: this administrator may not read the database "
             "mysql. Nothing was changed\n"
-            "      do: add --account-host with the value of the first init, or '%%' for any host",
+            "add --account-host with the value of the first init, or '%%' for any host",
             c->user);
     if (warn)
         output_error(
@@ -99,7 +99,7 @@ static int verify_socket_login(const struct config *c, struct blocking *db)
     return output_fail(CLI_FAILED,
                        "all is installed, but no sidecar can log in through a unix socket: there the server "
                        "prefers the anonymous account ''@localhost to %s\n"
-                       "      do: repeat this once with --account-host localhost. Or, if nothing uses that "
+                       "repeat this once with --account-host localhost. Or, if nothing uses that "
                        "account: DROP USER ''@localhost",
                        c->user);
 }
@@ -127,9 +127,9 @@ static void print_repair(void *context, const char *what)
         printf("schema: %s\n", what);
 }
 
-static void print_warning(const char *text)
+static void print_warning(const struct problem *warning)
 {
-    output_error("warning: %s", text);
+    output_error("warning: %s\n%s", warning->text, warning->remedy);
 }
 
 static int print_result(const struct cli_options *o, const struct schema_plan *plan)
@@ -192,7 +192,7 @@ static int print_account_refusal(const struct schema_plan *plan, int r, const ch
             "init would confine all accounts with the name %s to its leases, but these belong to an operator "
             "or "
             "administrator: %s. Nothing was changed\n"
-            "      do: give the sidecars a name of their own (user in the configuration), or rename "
+            "give the sidecars a name of their own (user in the configuration), or rename "
             "those accounts",
             user, names);
     case SCHEMA_ROLE_DENIED:
@@ -200,34 +200,33 @@ static int print_account_refusal(const struct schema_plan *plan, int r, const ch
             CLI_FAILED,
             "init must %s the role %s of an earlier version, and account %s may not do that. Nothing was "
             "changed\n"
-            "      do: repeat this as the account that first ran init (--user), or follow \"The roles of "
+            "repeat this as the account that first ran init (--user), or follow \"The roles of "
             "0.7.0\" in docs/guides/upgrade.md",
             plan->confine ? "revoke" : "grant", names, admin_user());
     case SCHEMA_UNKNOWN_LEASES:
-        return output_fail(
-            CLI_FAILED,
-            NOT_CONFINED "the database has no such lease: %s\n"
-                         "      do: correct --confine. SELECT name FROM galera_lease.lease shows all leases",
-            names);
+        return output_fail(CLI_FAILED,
+                           NOT_CONFINED
+                           "the database has no such lease: %s\n"
+                           "correct --confine. SELECT name FROM galera_lease.lease shows all leases",
+                           names);
     case SCHEMA_UNNAMED_LEASES:
-        return output_fail(
-            CLI_FAILED,
-            NOT_CONFINED
-            "it is unknown which account serves these leases, so they could stop: %s\n"
-            "      do: if %s serves one, add it to --confine. For each other one, first run init with "
-            "its own configuration",
-            names, user);
+        return output_fail(CLI_FAILED,
+                           NOT_CONFINED
+                           "it is unknown which account serves these leases, so they could stop: %s\n"
+                           "if %s serves one, add it to --confine. For each other one, first run init with "
+                           "its own configuration",
+                           names, user);
     case SCHEMA_ROLE_MEMBERS:
-        return output_fail(
-            CLI_FAILED,
-            NOT_CONFINED "a sidecar before 0.8.0 could not lead afterwards: %s\n"
-                         "      do: upgrade each of them, and restart its sidecar. If it will not run again: "
-                         "CALL galera_lease.forget_member('LEASE', 'MEMBER', 'REASON')",
-            names);
+        return output_fail(CLI_FAILED,
+                           NOT_CONFINED
+                           "a sidecar before 0.8.0 could not lead afterwards: %s\n"
+                           "upgrade each of them, and restart its sidecar. If it will not run again: "
+                           "CALL galera_lease.forget_member('LEASE', 'MEMBER', 'REASON')",
+                           names);
     default:
         return output_fail(CLI_FAILED,
                            NOT_CONFINED "%s could still write to our tables, through your roles: %s\n"
-                                        "      do: once init has upgraded the schema, and no sidecar before "
+                                        "once init has upgraded the schema, and no sidecar before "
                                         "0.8.0 uses the account, revoke "
                                         "those roles from it. Then repeat this",
                            user, names);
@@ -285,7 +284,7 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
         output_error("%s cannot run our routines, and a takeover and guard() need them", error->endpoint);
     if (r == SCHEMA_FAILED &&
         (error->error == ER_NOT_VALID_PASSWORD || remedy_for_server_fault(error->error)))
-        fprintf(stderr, "      do: %s\n", remedy_for(error->error));
+        problem_print_remedy(stderr, "%s", remedy_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
@@ -298,9 +297,9 @@ static int print_guard_failure(const struct cli_options *o, const struct blockin
                  "work: %s. Do not rely on it. A takeover uses the same tables, and may fail, too",
                  error->text);
     if (remedy)
-        fprintf(stderr, "      do: %s\n", remedy);
+        problem_print_remedy(stderr, "%s", remedy);
     if (!is_called_by_enable(o))
-        fprintf(stderr, advise("          To see other causes: {check}\n"));
+        fprintf(stderr, advise(PROBLEM_INDENT "To see other causes: {check}\n"));
     return CLI_FAILED;
 }
 
@@ -313,24 +312,24 @@ static int print_migration_refusal(int r, const char *names)
                            NOT_UPGRADED
                            "this version has no protected tables, so each write to one would fail. "
                            "In the way: %s\n"
-                           "      do: let the controller call guard(), or use the watchdog. Then drop those "
+                           "let the controller call guard(), or use the watchdog. Then drop those "
                            "triggers and writers, as docs/guides/upgrade.md shows, and repeat this",
                            names);
     if (r == SCHEMA_OLD_MEMBERS)
         return output_fail(CLI_FAILED,
                            NOT_UPGRADED
                            "a sidecar before 0.7.0 could not lead afterwards: %s\n"
-                           "      do: upgrade each of them to 0.7.0, and restart its sidecar. If it will not "
+                           "upgrade each of them to 0.7.0, and restart its sidecar. If it will not "
                            "run again: CALL galera_lease.forget_member('LEASE', 'MEMBER', 'REASON')\n"
-                           "          If these rows come from a backup, add --restored",
+                           "If these rows come from a backup, add --restored",
                            names);
     return output_fail(CLI_FAILED,
                        NOT_UPGRADED
                        "the lease table has triggers, and to drop them can hang the cluster while a lease "
                        "is in use. These are not stopped: %s\n"
-                       "      do: end their sidecars on all hosts, and so their controllers: systemctl stop "
+                       "end their sidecars on all hosts, and so their controllers: systemctl stop "
                        "galera-lease@NAME\n"
-                       "          Repeat this command, and start the sidecars again",
+                       "Repeat this command, and start the sidecars again",
                        names);
 }
 
@@ -571,9 +570,10 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--lease-table: \"%s\" is not plain, the only layout that this version has",
                                 o->lease_table);
-    if (o->print_sql && !o->config_path[0])
-        return output_fail(CLI_USAGE,
-                           "%s\n      do: for a new lease, just name it: --lease app for app.service",
-                           session_explain_no_config());
+    if (o->print_sql && !o->config_path[0]) {
+        session_print_no_config(NULL);
+        problem_print_remedy(stderr, "for a new lease, just name it: --lease app for app.service");
+        return CLI_USAGE;
+    }
     return o->print_sql && session_lease_is_new(o, name) ? print_sql_for_new_lease(o, name) : run(o, false);
 }

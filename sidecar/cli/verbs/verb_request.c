@@ -55,13 +55,13 @@ static int read_damaged_as_held(struct blocking *db, const char *lease, struct l
     if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
         return output_fail(CLI_FAILED, "the lease row is malformed, and the schema is from an earlier "
                                        "version that cannot repair it. No request was written\n"
-                                       "      do: {init}, then repeat this");
+                                       "{init}, then repeat this");
     if (r != BLOCKING_OK)
         return session_print_error("cannot read the lease", r, &error);
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
     if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
         return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
-                                       "      do: {list} shows whether a member leads again");
+                                       "{list} shows whether a member leads again");
     if (rows_name_ok(table_text(t, 0, 2)))
         strcpy(ret->holder, table_text(t, 0, 2));
     return CLI_OK;

@@ -57,12 +57,12 @@ static void lint_hooks(const struct config *c, struct config_errors *errors)
     hook_lint_run(c, &lint);
     for (size_t i = 0; i < lint.error_count; i++)
         config_errors_add(errors, lint.only_warns ? CONFIG_WARNING : CONFIG_NONFATAL, "%s: %s%s: %s", c->file,
-                          lint.only_warns ? "warning: " : "", lint.errors[i].reason, lint.errors[i].remedy);
-    if (lint.unsafe.reason[0])
-        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.unsafe.reason,
+                          lint.only_warns ? "warning: " : "", lint.errors[i].text, lint.errors[i].remedy);
+    if (lint.unsafe.text[0])
+        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.unsafe.text,
                           lint.unsafe.remedy);
-    if (lint.escape.reason[0] && !c->controller_untracked && !c->controller_accept_risk)
-        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.escape.reason,
+    if (lint.escape.text[0] && !c->controller_untracked && !c->controller_accept_risk)
+        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.escape.text,
                           lint.escape.remedy);
 }
 
@@ -99,7 +99,7 @@ static void verify_host(const struct config *c, struct config_errors *errors)
     config_watchdog_check(c, errors);
     if (config_find_floating_ip_problem(c, &problem))
         config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s, so this member cannot be elected: %s",
-                          c->file, problem.reason, problem.remedy);
+                          c->file, problem.text, problem.remedy);
     for (size_t i = nonfatal; i < errors->nonfatal_count; i++)
         fprintf(stderr, "%s\n", errors->nonfatal[i]);
     for (size_t i = warnings; i < errors->warning_count; i++)
@@ -119,11 +119,12 @@ static void announce_restart(const struct config *c)
     if (access(c->run_dir, W_OK) < 0) /* only the sidecar's user may read its options */
         return;
     if (config_running_compare(c, &changes) && changes.need_restart[0] && local_status_running(c).exists)
-        fprintf(stderr,
-                "Note: a reload does not change %s. That needs a restart of the sidecar, which moves the "
-                "controller if this host leads\n"
-                "      do: systemctl restart galera-lease@%s\n",
-                changes.need_restart, c->name);
+        problem_print(
+            stderr,
+            "Note: a reload does not change %s. That needs a restart of the sidecar, which moves the "
+            "controller if this host leads\n"
+            "systemctl restart galera-lease@%s",
+            changes.need_restart, c->name);
 }
 
 static int verify_config(const struct cli_options *o)

@@ -64,12 +64,12 @@ static int ask_sidecar(const struct config *c)
     if (r < 0 && r != -ENOENT)
         return output_fail(CLI_FAILED,
                            "it is unknown whether this member leads: cannot read %s: %s\n"
-                           "      do: let this user enter run_dir, and read that file",
+                           "let this user enter run_dir, and read that file",
                            path, strerror(-r));
     if (r == -ENOENT && needs_file)
         return output_fail(CLI_FAILED,
                            "it is unknown whether this member leads: %s is missing\n"
-                           "      do: see the sidecar's log",
+                           "see the sidecar's log",
                            path);
     struct view_now now = {.clocks = times.at};
 
@@ -230,7 +230,7 @@ static void print_sync(const struct local_status *status)
         return;
     print_line("files:", "%s%s%s", explain_sync_state(s->state), s->changes_wait ? ", for " : "",
                s->changes_wait ? format_age(s->unstored_ms, age) : "");
-    print_problem(status, "because:", s->problem.reason, s->problem.remedy);
+    print_problem(status, "because:", s->problem.text, s->problem.remedy);
     head.snapshot = s->snapshot;
     head.age_ms = sub_u64((uint64_t)time(NULL), s->stored_at_s) * 1000;
     head.files = s->files;

@@ -285,7 +285,7 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
     return output_verb_fail(
         CLI_FAILED, "stop",
         "the controller is stopped, but on %s " ACTION_UNSTORED_TEXT "%s%s\n"
-        "      do: fix that, and run {files push} on %s. A start on another host would lack those changes",
+        "fix that, and run {files push} on %s. A start on another host would lack those changes",
         owner, why[0] ? ": " : "", why, owner);
 }
 
@@ -355,7 +355,7 @@ static int verify_started(const struct block_job *job)
     if (has_leader(job))
         return CLI_OK;
     if (listing.row->retired)
-        return output_verb_fail(CLI_NO_LEADER, "start", "no member leads, because %s\n      do: %s",
+        return output_verb_fail(CLI_NO_LEADER, "start", "no member leads, because %s\n%s",
                                 stop_text_retired(listing.row, text, sizeof text),
                                 stop_text_retired_remedy(listing.row, remedy, sizeof remedy));
     fprintf(stderr, advise("galera-lease start: no leader is seen yet: {list} will show the new leader\n"));

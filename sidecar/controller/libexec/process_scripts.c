@@ -103,7 +103,7 @@ static int run(const struct scripts *s, enum script_option command)
     if (pid != 0)
         return await_exit(pid);
     if (geteuid() == 0 && scripts_command_is_unsafe(s->options, command, &problem)) {
-        notice("%s", problem.reason);
+        notice("%s", problem.text);
         _exit(CHILD_EXIT_SETUP);
     }
     if (setenv("_L", line, 1) == 0 &&
@@ -142,7 +142,7 @@ static int report_unproved(const struct scripts *s, const struct pid_file *f)
     struct problem problem = {};
 
     pid_file_explain(f, s->options->pid_file, &problem);
-    notice("%s: %s", problem.reason, problem.remedy);
+    notice("%s: %s", problem.text, problem.remedy);
     return EXIT_FAILURE;
 }
 

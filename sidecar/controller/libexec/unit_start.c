@@ -24,7 +24,7 @@ static bool may_start(struct unit_hook *h)
     int r = startable_find_refusal(&h->manager, &h->set, h->run_dir, &problem);
 
     if (r > 0)
-        printf("the controller cannot be started: %s. Do: %s\n", problem.reason, problem.remedy);
+        printf("the controller cannot be started: %s. Do: %s\n", problem.text, problem.remedy);
     else if (r < 0)
         printf("%s is not started: %s\n", h->unit_names, h->manager.error);
     if (r != 0)

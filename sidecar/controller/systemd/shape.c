@@ -7,6 +7,7 @@
 
 #include "controller/systemd/drop_in.h"
 #include "util/macro.h"
+#include "util/problem.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
@@ -57,7 +58,8 @@ static void quote_setting(const char *setting, const char *commands, char ret[SH
 
         snprintf(line, sizeof line, "%.*s", (int)length, commands);
         utf8_sanitise(line);
-        strbuf_append_or_cut(ret, SHAPE_TEXT_SIZE, "          %s=%s\n", setting, skip_repeated_program(line));
+        strbuf_append_or_cut(ret, SHAPE_TEXT_SIZE, PROBLEM_INDENT "%s=%s\n", setting,
+                             skip_repeated_program(line));
         commands += length + (commands[length] == '\n');
     }
 }

@@ -52,7 +52,7 @@ static void refresh_if_due(struct start_watch *w, const char *names, const char 
     w->next_check_ns = now + CHECK_INTERVAL_NS;
     if (startable_find_problem(&m, &w->set, run_dir, &found) >= 0)
         w->start_problem = found;
-    if (w->start_problem.reason[0] && w->next_read_ns > now + BLOCKED_READ_INTERVAL_NS)
+    if (w->start_problem.text[0] && w->next_read_ns > now + BLOCKED_READ_INTERVAL_NS)
         w->next_read_ns = now + BLOCKED_READ_INTERVAL_NS;
 }
 
@@ -61,7 +61,7 @@ bool start_watch_find_problem(struct start_watch *w, const char *names, const ch
 {
     refresh_if_due(w, names, run_dir);
     *ret = w->start_problem;
-    return ret->reason[0] != '\0';
+    return ret->text[0] != '\0';
 }
 
 void start_watch_deinit(struct start_watch *w)

@@ -219,7 +219,7 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
  */
 bool floating_ips_needs_members(const struct sidecar *sc)
 {
-    return find_answered_follower(sc) != NULL || sc->floating_ips.report.why_withheld.reason[0];
+    return find_answered_follower(sc) != NULL || sc->floating_ips.report.why_withheld.text[0];
 }
 
 void floating_ips_compare_networks(struct sidecar *sc)
@@ -247,7 +247,7 @@ void floating_ips_compare_networks(struct sidecar *sc)
 void floating_ips_take_report(struct sidecar *sc)
 {
     struct floating_ips *f = &sc->floating_ips;
-    bool was_lost = f->report.lost && f->report.problem.reason[0];
+    bool was_lost = f->report.lost && f->report.problem.text[0];
     const struct uplink_report network = f->report.network;
     const struct problem withheld = f->report.why_withheld;
     eventfd_t count;
@@ -257,22 +257,22 @@ void floating_ips_take_report(struct sidecar *sc)
         ip_keeper_get_report(f->keeper, &f->report);
     sc->status_due = true;
     log_network(sc, &network);
-    if (f->report.why_withheld.reason[0] && strcmp(f->report.why_withheld.reason, withheld.reason) != 0)
+    if (f->report.why_withheld.text[0] && strcmp(f->report.why_withheld.text, withheld.text) != 0)
         log_warning("floating-ip", "A new floating IP is withheld. This member checks it again by itself",
                     f->report.why_withheld.remedy, "lease=%s why=%s", sc->config->name,
-                    LOG_QUOTE(f->report.why_withheld.reason));
+                    LOG_QUOTE(f->report.why_withheld.text));
     floating_ips_observe_use(sc);
     if (f->report.network.silent == 0)
         f->move.first.follower = 0;
     if (!f->report.lost) {
         f->lost_since_ns = 0;
         f->lost_for_good = false;
-    } else if (!was_lost && f->report.problem.reason[0] && sc->lease.role == LEASE_LEADER) {
+    } else if (!was_lost && f->report.problem.text[0] && sc->lease.role == LEASE_LEADER) {
         log_error("floating-ip",
                   "A floating IP cannot be restored. If that lasts, and another member can lead, "
                   "this member hands over",
                   f->report.problem.remedy, "lease=%s why=%s", sc->config->name,
-                  LOG_QUOTE(f->report.problem.reason));
+                  LOG_QUOTE(f->report.problem.text));
     }
 }
 
@@ -288,7 +288,7 @@ enum floating_ips_result floating_ips_add(struct sidecar *sc)
         return FLOATING_IPS_PENDING;
     if (f->report.done)
         return FLOATING_IPS_DONE;
-    return f->report.problem.reason[0] ? FLOATING_IPS_FAILED : FLOATING_IPS_PENDING;
+    return f->report.problem.text[0] ? FLOATING_IPS_FAILED : FLOATING_IPS_PENDING;
 }
 
 bool floating_ips_remove(struct sidecar *sc)
@@ -340,8 +340,7 @@ void floating_ips_count_renewal(struct floating_ips *f)
 void floating_ips_status(const struct floating_ips *f, struct view_floating_ips *ret)
 {
     static_assert(FLOATING_IPS_MAX <= VIEW_FLOATING_IPS_MAX, "the view has room for all");
-    const struct problem *problem =
-        f->report.problem.reason[0] ? &f->report.problem : &f->report.why_withheld;
+    const struct problem *problem = f->report.problem.text[0] ? &f->report.problem : &f->report.why_withheld;
 
     ret->count = f->report.count;
     for (size_t i = 0; i < ret->count; i++) {
@@ -351,6 +350,6 @@ void floating_ips_status(const struct floating_ips *f, struct view_floating_ips 
         utf8_copy(ret->list[i].interface, sizeof ret->list[i].interface, from->interface);
         ret->list[i].present = from->present;
     }
-    utf8_copy(ret->problem, sizeof ret->problem, problem->reason);
+    utf8_copy(ret->problem, sizeof ret->problem, problem->text);
     utf8_copy(ret->remedy, sizeof ret->remedy, problem->remedy);
 }

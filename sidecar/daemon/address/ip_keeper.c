@@ -374,11 +374,11 @@ static bool reconcile_address(struct ip_keeper *k, size_t i, const struct interf
                     ADDRESS_TEXT(&a->address));
     else
         a->present = has_rights(k) && update_address(k, i, host);
-    if (report->problem.reason[0] && is_unused(k, i)) {
+    if (report->problem.text[0] && is_unused(k, i)) {
         a->withheld = true;
         report->why_withheld = report->problem;
     }
-    if (report->problem.reason[0] && !(a->withheld && k->order.refused))
+    if (report->problem.text[0] && !(a->withheld && k->order.refused))
         return a->present;
     report->problem = earlier;
     return a->present || a->withheld;

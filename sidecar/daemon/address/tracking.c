@@ -27,7 +27,7 @@ static void log_change(const struct sidecar *sc)
         log_warning(
             "tracked-unit",
             "A tracked unit is down. This member is not eligible, and hands over if another one is ready",
-            t->problem.remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(t->problem.reason));
+            t->problem.remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(t->problem.text));
     else
         log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", sc->config->name);
 }

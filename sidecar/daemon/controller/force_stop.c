@@ -63,7 +63,7 @@ static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
             return false;
         if (!answered || !files->request_ok)
             return refuse(outcome, no_snapshot,
-                          files->problem.reason[0] ? files->problem.reason : advise("See {files}"));
+                          files->problem.text[0] ? files->problem.text : advise("See {files}"));
         if (files->torn)
             return refuse(outcome, no_snapshot, advise("The files keep changing: see {files}"));
         f->snapshot = files->snapshot;

@@ -380,8 +380,8 @@ void hooks_continue(struct sidecar *sc)
         return;
     }
     log_error("floating-ip", "The controller is not started without its floating IP. The lease is released",
-              problem->remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(problem->reason));
-    starts_record_hook(sc, NULL, HOOK_NOT_RUN, problem->reason);
+              problem->remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(problem->text));
+    starts_record_hook(sc, NULL, HOOK_NOT_RUN, problem->text);
     queue_result(sc, sc->hooks.deferred_command.hook.id, HOOK_NOT_RUN);
 }
 

@@ -123,7 +123,7 @@ void starts_record_timeout(struct sidecar *sc)
 static const char *find_cause(const struct sidecar *sc, enum lease_reason reason)
 {
     const struct poller_result *health = monitors_last_health(&sc->monitors);
-    const char *files = sync_child_status(&sc->sync)->problem.reason;
+    const char *files = sync_child_status(&sc->sync)->problem.text;
 
     if (reason == LEASE_REASON_SYNC && files[0])
         return files;

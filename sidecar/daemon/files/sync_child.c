@@ -53,14 +53,14 @@ static void report_note_with_age(struct sidecar *sc, enum sync_note note, bool a
                                     .epoch =
                                         sc->lease.own.epoch != 0 ? sc->lease.own.epoch : sc->lease.epoch_seen,
                                     .what = sync_note_name(note),
-                                    .reason = text->reason,
+                                    .reason = text->text,
                                     .alarm = alarm,
                                     .files_age_ms = files_age_ms};
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
              alarm ? advise("See remedy. Then run {alarm ack} --reason TEXT") : NULL,
              "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", sc->config->name, sc->config->member,
-             event.epoch, LOG_QUOTE(text->reason), LOG_QUOTE(text->remedy));
+             event.epoch, LOG_QUOTE(text->text), LOG_QUOTE(text->remedy));
     history_add(sc, &event);
     if (alarm) {
         sc->counters.sync_alarms[note]++;
@@ -120,7 +120,7 @@ static void log_status(const struct sidecar *sc, const struct sync_status *s)
                            : "The files are not ready on this host. This member cannot be elected",
                     "See remedy", "lease=%s member=%s state=%s may_lead=%s why=%s remedy=%s",
                     sc->config->name, sc->config->member, sync_state_name(s->state), s->fit ? "yes" : "no",
-                    LOG_QUOTE(s->problem.reason), LOG_QUOTE(s->problem.remedy));
+                    LOG_QUOTE(s->problem.text), LOG_QUOTE(s->problem.remedy));
     else
         log_info("sync", "File sync has no problem on this host", NULL,
                  "lease=%s member=%s state=%s may_lead=%s", sc->config->name, sc->config->member,
@@ -132,8 +132,7 @@ static void accept_status(struct sidecar *sc, const struct sync_status *s)
     struct sync_child *c = &sc->sync;
     const struct sync_status *old = &c->report.status;
 
-    if ((s->problem.remedy[0] || old->problem.remedy[0]) &&
-        strcmp(s->problem.reason, old->problem.reason) != 0)
+    if ((s->problem.remedy[0] || old->problem.remedy[0]) && strcmp(s->problem.text, old->problem.text) != 0)
         log_status(sc, s);
     if (s->edited.count > 0 && strcmp(s->edited.text, old->edited.text) != 0)
         log_warning("sync", "Synced files were changed on this follower. Its next start replaces them",
@@ -344,7 +343,7 @@ void sync_child_update(struct sidecar *sc)
         return;
     if (c->order.task != LEASE_SYNC_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =
-            c->missed_flush && c->order.task == LEASE_SYNC_PREPARE && c->report.status.problem.reason[0];
+            c->missed_flush && c->order.task == LEASE_SYNC_PREPARE && c->report.status.problem.text[0];
     else if (order.id != c->order.id)
         report_missed_task(sc);
     track_last_push(c, &order);

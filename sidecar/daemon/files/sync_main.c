@@ -94,7 +94,7 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
 
     memset(ret, 0, sizeof *ret);
     protocol_status(&w->protocol, &ret->status);
-    if (w->setup_problem.reason[0] && ret->status.state != SYNC_STATE_OFF) {
+    if (w->setup_problem.text[0] && ret->status.state != SYNC_STATE_OFF) {
         ret->status.state = SYNC_STATE_BLOCKED;
         ret->status.fit = false;
         ret->status.preference = SYNC_PREFER_NONE;
@@ -330,7 +330,7 @@ static void exit_if_setup_changed(struct sync_worker *w)
     struct disk *disk = NULL;
     bool works = load_setup(w, &key, &record, &disk, &problem) == SYNC_OK;
 
-    if (works && (w->setup_problem.reason[0] ||
+    if (works && (w->setup_problem.text[0] ||
                   memcmp(key.fingerprint, w->key.fingerprint, sizeof key.fingerprint) != 0))
         end_process(w);
     explicit_bzero(&key, sizeof key);
@@ -495,7 +495,7 @@ static void perform(struct sync_worker *w, struct sync_step *step)
     const struct sync_restore restored = w->protocol.stored.restore;
 
     w->steps.kept = (struct disk_kept){};
-    if (w->setup_problem.reason[0] && step->kind != SYNC_READ)
+    if (w->setup_problem.text[0] && step->kind != SYNC_READ)
         outcome = (struct sync_outcome){.result = SYNC_FAILED, .problem = w->setup_problem};
     else if (!w->steps.store.db && steps_need_database(step->kind))
         outcome.result = connect_store(w, &outcome.problem);
@@ -556,7 +556,7 @@ static void rest(struct sync_worker *w)
     publish(w);
     find_gap(w);
     rotate_backups(w);
-    if ((w->setup_problem.reason[0] || w->protocol.stored.state == SYNC_HEAD_WRONG_KEY) &&
+    if ((w->setup_problem.text[0] || w->protocol.stored.state == SYNC_HEAD_WRONG_KEY) &&
         clocks_boot_ns() - w->setup_ns >= SETUP_RETRY_NS)
         exit_if_setup_changed(w);
     if (w->resting || status->state == SYNC_STATE_UNSTORED)

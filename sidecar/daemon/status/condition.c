@@ -16,7 +16,7 @@ static void log_set(const struct sidecar *sc, enum condition_code code, const st
     log_warning(
         log->event, sc->lease.role == LEASE_LEADER && log->set_as_leader ? log->set_as_leader : log->set,
         problem->remedy[0] ? problem->remedy : NULL, "lease=%s member=%s%s why=%s", sc->config->name,
-        sc->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=no" : "", LOG_QUOTE(problem->reason));
+        sc->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=no" : "", LOG_QUOTE(problem->text));
 }
 
 static void log_if_cleared(const struct sidecar *sc, enum condition_code code)
@@ -36,10 +36,10 @@ static bool is_listed(const struct sidecar *sc, enum condition_code code, const 
 {
     struct problem clean;
 
-    utf8_copy(clean.reason, sizeof clean.reason, problem->reason);
+    utf8_copy(clean.text, sizeof clean.text, problem->text);
     utf8_copy(clean.remedy, sizeof clean.remedy, problem->remedy);
     CONDITIONS_FOREACH (c, &sc->conditions)
-        if (c->code == code && strcmp(c->text, clean.reason) == 0 && strcmp(c->remedy, clean.remedy) == 0)
+        if (c->code == code && strcmp(c->text, clean.text) == 0 && strcmp(c->remedy, clean.remedy) == 0)
             return true;
     return false;
 }
@@ -61,7 +61,7 @@ static void replace(struct sidecar *sc, enum condition_code code, const struct p
         return;
     conditions_remove(&sc->conditions, code);
     for (size_t i = 0; i < count; i++)
-        conditions_add(&sc->conditions, code, problems[i].reason, problems[i].remedy);
+        conditions_add(&sc->conditions, code, problems[i].text, problems[i].remedy);
     log_if_cleared(sc, code);
     if (!(condition_kind(code)->effects & EFFECT_UNPUBLISHED) && !sc->lease.exited)
         sc->heartbeat_due = sc->status_due = true;
@@ -71,7 +71,7 @@ void condition_set(struct sidecar *sc, enum condition_code code, const char *tex
 {
     struct problem problem;
 
-    utf8_copy(problem.reason, sizeof problem.reason, text);
+    utf8_copy(problem.text, sizeof problem.text, text);
     utf8_copy(problem.remedy, sizeof problem.remedy, remedy);
     replace(sc, code, &problem, 1);
 }
@@ -92,7 +92,7 @@ void condition_set_if(struct sidecar *sc, bool holds, enum condition_code code, 
 void condition_set_each(struct sidecar *sc, enum condition_code code, const struct problem *problems,
                         size_t count)
 {
-    while (count > 0 && !problems[count - 1].reason[0])
+    while (count > 0 && !problems[count - 1].text[0])
         count--;
     replace(sc, code, problems, count);
 }

@@ -42,7 +42,7 @@ static void update_waits(struct sidecar *sc)
                        packages_is_waiting(&sc->packages) && !sc->lease.holding);
     condition_set_each(sc, CONDITION_FILES, files, lacks_files && files->remedy[0]);
     condition_set_if(sc, lacks_files && !condition_holds(sc, CONDITION_FILES), CONDITION_FILES_UNCHECKED,
-                     files->reason);
+                     files->text);
     condition_set_if(sc, unchecked, CONDITION_START_UNCHECKED, "");
 }
 
@@ -185,7 +185,6 @@ static void on_precheck(void *userdata)
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct sidecar *sc = userdata;
-    struct problem problem = {};
     struct member_setting extra_hooks;
 
     pthread_mutex_lock(&sc->config_lock);
@@ -196,9 +195,7 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     sc->fitness.listed_extra_hooks = extra_hooks;
     pthread_mutex_unlock(&sc->config_lock);
     own_address_find(sc);
-    ret->ok = !start_check_fails(&sc->fitness.start_check, sc->config, &problem);
-    if (!ret->ok)
-        snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
+    ret->ok = !start_check_fails(&sc->fitness.start_check, sc->config, &ret->problem);
 }
 
 static void on_start_check(void *userdata)
@@ -206,16 +203,14 @@ static void on_start_check(void *userdata)
     struct sidecar *sc = userdata;
     struct fitness *f = &sc->fitness;
     struct poller_result result;
-    struct problem problem = {};
 
     if (!poller_take_result(f->start_poller, &result))
         return;
     pthread_mutex_lock(&sc->config_lock);
     f->extra_hooks = f->listed_extra_hooks;
     pthread_mutex_unlock(&sc->config_lock);
-    problem_set(&problem, "%s", result.text);
     f->start_wait_end_ns = 0;
-    condition_set_each(sc, CONDITION_START_CHECK, &problem, 1);
+    condition_set_each(sc, CONDITION_START_CHECK, &result.problem, result.ok ? 0 : 1);
     own_address_update(sc);
 }
 

@@ -46,7 +46,7 @@ static void explain_leader(const struct sidecar *sc, struct why_not *w)
 {
     if (sc->lease.tracked_down) {
         w->code = ROWS_REASON_TRACKED_DOWN;
-        SET_REASON(w, "It leads, but %s.", tracking_problem(&sc->tracking)->reason);
+        SET_REASON(w, "It leads, but %s.", tracking_problem(&sc->tracking)->text);
     } else if (lease_controller_starting(&sc->lease)) {
         w->code = ROWS_REASON_STARTING;
     } else if (starts_is_unproven(sc)) {

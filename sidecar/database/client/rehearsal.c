@@ -390,15 +390,15 @@ static bool describe_failure(const struct rehearsal *r, size_t first, struct pro
 {
     const struct worker_result *failure = &r->endpoints[first].failure;
 
-    ret->reason[0] = '\0';
+    ret->text[0] = '\0';
     for (size_t i = 0; i < endpoint_count(r); i++) {
         if (!has_failed_with(&r->endpoints[i], failure->error))
             continue;
         if (i < first)
             return false;
-        strbuf_append_item(ret->reason, PROBLEM_TEXT_SIZE / 2, r->route->config->endpoints[i].text);
+        strbuf_append_item(ret->text, PROBLEM_TEXT_SIZE / 2, r->route->config->endpoints[i].text);
     }
-    strbuf_append_or_cut(ret->reason, PROBLEM_TEXT_SIZE, ": %s", failure->text);
+    strbuf_append_or_cut(ret->text, PROBLEM_TEXT_SIZE, ": %s", failure->text);
     utf8_copy(ret->remedy, PROBLEM_TEXT_SIZE, remedy_of(failure));
     return true;
 }
@@ -409,7 +409,7 @@ void rehearsal_get_result(const struct rehearsal *r, struct client_rehearsal_res
 
     ret->count = 0;
     ret->all_failed = true;
-    ret->lookup.reason[0] = '\0';
+    ret->lookup.text[0] = '\0';
     for (size_t i = 0; i < endpoint_count(r); i++) {
         const char *host = r->route->config->endpoints[i].host, *error = resolver_failure(host);
         bool failed = r->endpoints[i].verdict == REHEARSAL_FAILED;
@@ -418,12 +418,12 @@ void rehearsal_get_result(const struct rehearsal *r, struct client_rehearsal_res
         if (failed && describe_failure(r, i, &ret->failures[ret->count]))
             ret->count++;
         if (error)
-            strbuf_append_item(ret->lookup.reason, PROBLEM_TEXT_SIZE / 2, host);
+            strbuf_append_item(ret->lookup.text, PROBLEM_TEXT_SIZE / 2, host);
         lookup_error = lookup_error ?: error;
     }
     if (!lookup_error)
         return;
-    strbuf_append_or_cut(ret->lookup.reason, PROBLEM_TEXT_SIZE, ": %s", lookup_error);
+    strbuf_append_or_cut(ret->lookup.text, PROBLEM_TEXT_SIZE, ": %s", lookup_error);
     utf8_copy(ret->lookup.remedy, PROBLEM_TEXT_SIZE,
               "repair the name service of that host before its next boot, or add the names to /etc/hosts");
 }

@@ -141,10 +141,10 @@ static int mark(struct schema_work *w)
 
 static int leave_unconfined(struct sink *sink, const char *user)
 {
-    sink_warn(sink, FORMAT(512,
-                           "%s may write to all our tables, as an administrator does. So it is not confined\n"
-                           "      do: give the sidecars an account of their own: user in the configuration",
-                           user));
+    sink_warn(sink,
+              "%s may write to all our tables, as an administrator does. So it is not confined\n"
+              "give the sidecars an account of their own: user in the configuration",
+              user);
     return sink_runf(sink, STEP, "DELETE FROM galera_lease.lease_access WHERE account = '%s' AND lease = '*'",
                      user);
 }

@@ -22,7 +22,7 @@ struct sink {
     bool on_previous; /* the schema stays that of 0.7.0, whose accounts have a role and no rows */
     bool hide_passwords;
     bool sent_password; /* a password was sent in clear text */
-    void (*warn)(const char *text);
+    void (*warn)(const struct problem *warning);
 };
 
 static inline const struct dialect *sink_dialect(const struct sink *sink)
@@ -69,7 +69,7 @@ int sink_refuse_found(struct sink *sink, enum schema_result refusal, const char 
 int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal);
 /* Prints a statement that fails with the text of @galera_lease_refusal, if set. It may have no comma. */
 void sink_print_signal(const struct sink *sink);
-void sink_warn(const struct sink *sink, const char *text);
+[[gnu::format(printf, 2, 3)]] void sink_warn(const struct sink *sink, const char *message, ...);
 void sink_pause(void); /* between two polls or attempts */
 
 /*

@@ -148,8 +148,8 @@ int schema_layout_refuse_leases_in_use(struct schema_work *w)
 
         until_ns = clocks_boot_ns() + wait_ns;
         if (wait_ns > QUIET_WAIT_NS)
-            sink_warn(w->sink, FORMAT(128, "watching the leases for %u s, to see that no sidecar runs",
-                                      (unsigned)(wait_ns / LEASE_NS_PER_S)));
+            sink_warn(w->sink, "watching the leases for %u s, to see that no sidecar runs",
+                      (unsigned)(wait_ns / LEASE_NS_PER_S));
     }
     for (;; sink_pause()) {
         _cleanup_(table_freep) struct table *now = NULL;

@@ -115,7 +115,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
         sink_warn(sink,
                   "the password is sent in clear text, because this server has a password plugin and "
                   "strict_password_validation. Every node keeps it in galera.cache, and in its binary log\n"
-                  "      do: to avoid that, set a new password while strict_password_validation is OFF");
+                  "to avoid that, set a new password while strict_password_validation is OFF");
     sink->sent_password = true;
     strbuf_add(s, " IDENTIFIED BY ");
     statement_add_quoted(s, password, ENDPOINT_PASSWORD_MAX);
@@ -224,13 +224,13 @@ void schema_password_others_warn(const struct sink *sink, const struct schema_pl
     if (!user || !plan->sidecar.password)
         return;
     _cleanup_(table_freep) struct table *t = read_accounts(sink, &plan->sidecar);
-    char host[256], plugin[64], text[1280];
+    char host[256], plugin[64];
 
     if (!t && plan->change_logins && blocking_failed_read(sink->db, sink->error) == BLOCKING_OK)
         sink_warn(sink,
                   "this administrator may not read the database mysql. If the sidecars have accounts for "
                   "other hosts, these keep the old password\n"
-                  "      do: repeat this with a --user who may read it");
+                  "repeat this with a --user who may read it");
     for (size_t i = 0; t && i < t->rows; i++) {
         enum password_state verdict = classify_password(sink, t, i, plan->sidecar.password);
 
@@ -239,17 +239,16 @@ void schema_password_others_warn(const struct sink *sink, const struct schema_pl
         utf8_copy(host, sizeof host, table_text(t, i, 0));
         utf8_copy(plugin, sizeof plugin, table_text(t, i, 1));
         if (verdict == PASSWORD_OUTDATED)
-            snprintf(text, sizeof text,
-                     advise("account '%s'@'%s' does not take the password in password_file. A sidecar that "
-                            "the server matches to this account cannot log in\n"
-                            "      do: {init --change-password}, if all hosts have this password_file"),
-                     user, host);
+            sink_warn(sink,
+                      advise("account '%s'@'%s' does not take the password in password_file. A sidecar that "
+                             "the server matches to this account cannot log in\n"
+                             "{init --change-password}, if all hosts have this password_file"),
+                      user, host);
         else
-            snprintf(text, sizeof text,
-                     "account '%s'@'%s' logs in with %s, so init has not changed its password. A sidecar "
-                     "that uses this account may be unable to log in\n"
-                     "      do: set it with ALTER USER; SHOW CREATE USER '%s'@'%s' names the plugins",
-                     user, host, plugin, user, host);
-        sink_warn(sink, text);
+            sink_warn(sink,
+                      "account '%s'@'%s' logs in with %s, so init has not changed its password. A sidecar "
+                      "that uses this account may be unable to log in\n"
+                      "set it with ALTER USER; SHOW CREATE USER '%s'@'%s' names the plugins",
+                      user, host, plugin, user, host);
     }
 }

@@ -413,12 +413,11 @@ static int revoke_role(struct schema_work *w, const char *role)
         schema_work_announce(w, "revoked ROLE ", role);
     if (r == 0 && w->sink->server == SERVER_MARIADB && strcmp(role, SIDECAR) == 0)
         sink_warn(w->sink,
-                  FORMAT(512,
-                         "other accounts still have the role " SIDECAR ". So the open sessions of %s keep "
-                         "it, and can write to every lease\n"
-                         "      do: confine those accounts, too. Or restart the sidecars of %s, and end its "
-                         "other sessions on each node",
-                         user, user));
+                  "other accounts still have the role " SIDECAR ". So the open sessions of %s keep "
+                  "it, and can write to every lease\n"
+                  "confine those accounts, too. Or restart the sidecars of %s, and end its "
+                  "other sessions on each node",
+                  user, user);
     return r;
 }
 

@@ -220,12 +220,12 @@ void schema_proof_accounts_warn(const struct sink *sink, const struct schema_pla
 
         if (!is_current(&s, i) || login_compare(sink->server, login, s.account.password) != LOGIN_DIFFERS)
             continue;
-        sink_warn(sink, FORMAT(1024,
-                               advise("somebody has set the password of the proof account %s, so sidecars "
-                                      "cannot verify the nodes of other hosts\n"
-                                      "      do: write a new password into password_file on every host, and "
-                                      "run {init --change-password}. Do not repair or drop that account"),
-                               s.account.user));
+        sink_warn(sink,
+                  advise("somebody has set the password of the proof account %s, so sidecars "
+                         "cannot verify the nodes of other hosts\n"
+                         "write a new password into password_file on every host, and "
+                         "run {init --change-password}. Do not repair or drop that account"),
+                  s.account.user);
         return;
     }
 }

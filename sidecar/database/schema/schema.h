@@ -11,6 +11,7 @@
 
 #include "database/blocking/blocking.h"
 #include "database/sql/version.h"
+#include "util/problem.h"
 
 #define SCHEMA_STEP_SIZE   384 /* also holds the list of all privileges that init needs */
 #define SCHEMA_CONFINE_MAX 8192
@@ -56,7 +57,7 @@ struct schema_plan {
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*on_change)(void *context, const char *what);
     void *context;
-    void (*warn)(const char *text); /* about passwords; may be NULL */
+    void (*warn)(const struct problem *warning); /* about passwords; may be NULL */
 };
 
 enum schema_result {

@@ -16,10 +16,16 @@ void sink_pause(void)
     poll(NULL, 0, PAUSE_MS);
 }
 
-void sink_warn(const struct sink *sink, const char *text)
+void sink_warn(const struct sink *sink, const char *message, ...)
 {
+    struct problem warning;
+    va_list args;
+
+    va_start(args, message);
+    problem_vset(&warning, message, args);
+    va_end(args);
     if (sink->warn)
-        sink->warn(text);
+        sink->warn(&warning);
 }
 
 int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal)

@@ -16,7 +16,7 @@ static_assert(SYNC_TEXT_SIZE <= PROBLEM_TEXT_SIZE, "a problem must hold the text
     char text[2 * SYNC_TEXT_SIZE]; /* utf8_copy() cuts it between two characters */
 
     vsnprintf(text, sizeof text, format, args);
-    utf8_copy(problem->reason, SYNC_TEXT_SIZE, text);
+    utf8_copy(problem->text, SYNC_TEXT_SIZE, text);
     utf8_copy(problem->remedy, SYNC_TEXT_SIZE, remedy);
 }
 

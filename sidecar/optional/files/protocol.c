@@ -143,7 +143,7 @@ static struct sync_step store_rest(struct sync_protocol *p)
 
 static void allow_start(struct sync_protocol *p)
 {
-    if (p->start.torn.reason[0])
+    if (p->start.torn.text[0])
         protocol_alarm(p, SYNC_NOTE_TORN, &p->start.torn);
     answer_order(p, true);
 }
@@ -203,7 +203,7 @@ static struct sync_step finish_start(struct sync_protocol *p)
                                   .final = true};
     struct sync_step step = protocol_make_commit(p, t->plan, own_files || t->restoring);
 
-    step.head.torn = step.head.torn || (t->restoring && t->torn.reason[0]);
+    step.head.torn = step.head.torn || (t->restoring && t->torn.text[0]);
     step.ends_restore = step.ends_restore || t->restoring || t->restore_failed;
     return protocol_send_commit(p, step);
 }
@@ -274,7 +274,7 @@ static struct sync_step preflight_if_due(const struct sync_protocol *p, enum syn
 {
     const struct sync_preflight *c = &p->preflight;
     bool soon =
-        c->problem.reason[0] || (plan == SYNC_PLAN_APPLY && !sync_id_equal(&c->root, &p->stored.head.root));
+        c->problem.text[0] || (plan == SYNC_PLAN_APPLY && !sync_id_equal(&c->root, &p->stored.head.root));
 
     if ((plan != SYNC_PLAN_KEEP && plan != SYNC_PLAN_APPLY) || p->order.stalled ||
         (c->done && c->plan == plan && p->now_ns - c->at_ns < (soon ? RECHECK_SOON_NS : RECHECK_NS)))
@@ -353,7 +353,7 @@ static void alarm_if_blocked(struct sync_protocol *p)
         p->rate_noted = true;
     else
         p->unstored_noted = true;
-    protocol_alarm(p, SYNC_NOTE_UNSTORED, p->problem.reason[0] ? &p->problem : &p->store_problem);
+    protocol_alarm(p, SYNC_NOTE_UNSTORED, p->problem.text[0] ? &p->problem : &p->store_problem);
 }
 
 struct sync_step protocol_next(struct sync_protocol *p, uint64_t now_ns)

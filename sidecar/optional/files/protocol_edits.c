@@ -217,7 +217,7 @@ void protocol_forget_edits(struct sync_protocol *p)
 
     if (preparing(p) && p->start.plan == SYNC_PLAN_KEEP && !p->start.restoring && e->names.count > 0) {
         p->notes |= 1u << SYNC_NOTE_CORRECTED;
-        memcpy(p->note_problem.reason, e->names.text, sizeof e->names.text);
+        memcpy(p->note_problem.text, e->names.text, sizeof e->names.text);
         p->note_problem.remedy[0] = '\0';
     }
     *e = (struct sync_edits){.suspects = e->suspects,
@@ -242,9 +242,9 @@ void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *
     status->edited = e->names;
     /* Add the epoch, so that the same edit counts as new after another start. */
     status->edited_digest = e->named_digest + p->record.sent.epoch;
-    if (e->problem.reason[0] && status->fit) {
+    if (e->problem.text[0] && status->fit) {
         status->edited = (struct sync_names){.count = 1};
         status->edited_digest++;
-        memcpy(stpcpy(text, unknown), e->problem.reason, SYNC_TEXT_SIZE - sizeof unknown);
+        memcpy(stpcpy(text, unknown), e->problem.text, SYNC_TEXT_SIZE - sizeof unknown);
     }
 }

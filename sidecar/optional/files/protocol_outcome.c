@@ -162,7 +162,7 @@ void protocol_set_blocked(struct sync_protocol *p, const struct problem *problem
 
 void protocol_fail_start(struct sync_protocol *p, const struct problem *problem)
 {
-    if (strcmp(problem->reason, p->start_problem.reason) != 0)
+    if (strcmp(problem->text, p->start_problem.text) != 0)
         protocol_alarm(p, SYNC_NOTE_FAILED, problem);
     p->start_problem = *problem;
     p->start_problem_until_ns = p->now_ns + UNFIT_NS;
@@ -432,7 +432,7 @@ static void apply_failure(struct sync_protocol *p, const struct sync_step *step,
     } else if (step->kind == SYNC_CHECK_OWN || step->kind == SYNC_CHECK_HEAD) {
         apply_preflight(p, &o->problem);
     } else if (step->kind == SYNC_SET_ASIDE) {
-        if (!p->set_aside_problem.reason[0])
+        if (!p->set_aside_problem.text[0])
             protocol_alarm(p, SYNC_NOTE_FAILED, &o->problem);
         p->set_aside_problem = o->problem;
         p->set_aside_due_ns = p->now_ns + BACKUP_RETRY_NS;
@@ -513,14 +513,14 @@ static const struct problem *find_obstacle(const struct sync_protocol *p, enum s
     bool checked = plan == SYNC_PLAN_KEEP || plan == SYNC_PLAN_APPLY;
 
     if (!p->stored_known)
-        return p->store_problem.reason[0] ? &p->store_problem : &unchecked;
+        return p->store_problem.text[0] ? &p->store_problem : &unchecked;
     if (plan == SYNC_PLAN_OFF)
         return NULL;
     if (plan == SYNC_PLAN_UNSEEDED)
         return ADVISED_PROBLEM(unseeded);
     if (plan == SYNC_PLAN_REFUSE)
         return protocol_refusal(p);
-    if (p->save_problem.reason[0])
+    if (p->save_problem.text[0])
         return &p->save_problem;
     if (p->now_ns < p->start_problem_until_ns)
         return &p->start_problem;
@@ -531,11 +531,11 @@ static const struct problem *find_obstacle(const struct sync_protocol *p, enum s
      * The backup of this host's unstored changes has failed. A start would fail, too, because it needs the
      * same backup.
      */
-    if (needs_set_aside(p, plan) && p->set_aside_problem.reason[0])
+    if (needs_set_aside(p, plan) && p->set_aside_problem.text[0])
         return &p->set_aside_problem;
     if (!p->preflight.done)
         return plan == SYNC_PLAN_KEEP && p->order.epoch != 0 ? NULL : &unchecked;
-    return p->preflight.problem.reason[0] ? &p->preflight.problem : NULL;
+    return p->preflight.problem.text[0] ? &p->preflight.problem : NULL;
 }
 
 static enum sync_state find_state(const struct sync_protocol *p, enum sync_plan plan, bool fit)
@@ -560,7 +560,7 @@ static enum sync_preference find_preference(const struct sync_protocol *p, enum 
     if (plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED)
         return plan == SYNC_PLAN_SEED ? SYNC_PREFER_SEED : SYNC_PREFER_AHEAD;
     bool lasts = p->unstored_since_ns != 0 && !has_only_failed_writes(p) &&
-                 (p->problem.reason[0] || p->now_ns - p->unstored_since_ns >= PUBLISH_AFTER_NS);
+                 (p->problem.text[0] || p->now_ns - p->unstored_since_ns >= PUBLISH_AFTER_NS);
 
     return (plan == SYNC_PLAN_KEEP && lasts) || p->edits.corrected ? SYNC_PREFER_UNSTORED : SYNC_PREFER_NONE;
 }
@@ -574,11 +574,11 @@ void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
     ret->fit = !obstacle;
     ret->state = find_state(p, plan, ret->fit);
     ret->owner = p->stored_known && plan == SYNC_PLAN_KEEP;
-    ret->push_fails = p->problem.reason[0] && !p->rate_limited;
+    ret->push_fails = p->problem.text[0] && !p->rate_limited;
     ret->withheld = p->record.withheld;
     ret->half_applied = p->record.applying;
     ret->preference = find_preference(p, plan);
-    if (obstacle || p->problem.reason[0])
+    if (obstacle || p->problem.text[0])
         ret->problem = obstacle ? *obstacle : p->problem;
     else if (p->unstored_since_ns != 0)
         ret->problem = p->store_problem;

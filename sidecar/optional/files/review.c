@@ -18,7 +18,7 @@ struct reviewer {
 /* Where to describe a problem of @topic. Only the first one is kept. */
 static struct problem *slot(struct reviewer *r, enum review_topic topic)
 {
-    return r->review->topics[topic].reason[0] ? &r->ignored : &r->review->topics[topic];
+    return r->review->topics[topic].text[0] ? &r->ignored : &r->review->topics[topic];
 }
 
 static int review_attribute(void *userdata, enum attribute_kind kind, const char *name)
@@ -41,7 +41,7 @@ static int review_attribute(void *userdata, enum attribute_kind kind, const char
         : kind == ATTRIBUTE_CAPABILITIES ? "file capabilities"
                                          : FORMAT(SYNC_TEXT_SIZE, "the extended attribute %s", name));
     if (kind <= ATTRIBUTE_USER && r->review->on_attribute)
-        r->review->on_attribute(r->review->userdata, problem->reason);
+        r->review->on_attribute(r->review->userdata, problem->text);
     return 0;
 }
 

@@ -460,7 +460,7 @@ struct statement_sync_report store_make_sync_report(const struct sync_status *st
                                           .unstored = status->unstored_since_ns != 0 &&
                                                       (lasting || status->preference != SYNC_PREFER_NONE),
                                           .unstored_ms = sync_unstored_ns(status, now_ns) / LEASE_NS_PER_MS,
-                                          .problem = lasting ? status->problem.reason : "",
+                                          .problem = lasting ? status->problem.text : "",
                                           .remedy = lasting ? status->problem.remedy : ""};
 }
 

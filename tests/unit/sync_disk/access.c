@@ -30,7 +30,7 @@ static const char *reviewed(const struct manifest *snapshot, enum review_topic t
 
     review = (struct review){};
     review_access(&t.settings, snapshot, &review);
-    return review.topics[topic].reason;
+    return review.topics[topic].text;
 }
 
 /* ------------------------------------------------------------------ ACLs */

@@ -209,7 +209,7 @@ static void test_missing_chunk_or_user_changes_nothing(void **state)
     snapshot->entries[1].user = user;
     chunks_deinit(&t.store);
     assert_int_equal(stage(snapshot), SYNC_DAMAGED);
-    assert_has(t.problem.reason, at("live/file"));
+    assert_has(t.problem.text, at("live/file"));
     assert_int_equal(disk_apply(t.disk, &t.problem), SYNC_FAILED);
     assert_string_equal(text_of("live/file"), "mine");
 }

@@ -101,7 +101,7 @@ static void test_move_leaves_no_problem(void **state)
         t.problem = (struct problem){};
         apply(empty);
         assert_has(t.kept.directory, i == 0 ? "moved.7" : ".galera-lease-kept.7");
-        assert_string_equal(t.problem.reason, "");
+        assert_string_equal(t.problem.text, "");
     }
 }
 

@@ -48,7 +48,7 @@ static void assert_same_verdict(const struct damage *damage)
     assert_int_equal(foreseen, r);
     if (damage->expected) {
         assert_fault(r, damage->expected);
-        assert_string_equal(problem.reason, t.problem.reason);
+        assert_string_equal(problem.text, t.problem.text);
         assert_null(strstr(problem.remedy, "remove "));
     } else {
         assert_ok(r);

@@ -99,12 +99,12 @@ void apply(const struct manifest *manifest);
 /* False: the apply had fewer than @changes changes, and has finished. */
 bool die_in_apply(const struct manifest *manifest, unsigned changes);
 
-#define assert_ok(call)        assert_string_equal((call) == SYNC_OK ? "ok" : t.problem.reason, "ok")
+#define assert_ok(call)        assert_string_equal((call) == SYNC_OK ? "ok" : t.problem.text, "ok")
 #define assert_has(text, part) assert_string_equal(strstr(text, part) ? (part) : (text), part)
 #define assert_fault(call, part)                                                                             \
     do {                                                                                                     \
         assert_int_equal(call, SYNC_FAILED);                                                                 \
-        assert_has(t.problem.reason, part);                                                                  \
+        assert_has(t.problem.text, part);                                                                    \
     } while (0)
 
 int disk_tests(void);

@@ -325,7 +325,7 @@ static void test_limits_name_the_largest_files(void **state)
     (void)state;
     shell("truncate -s 1M live/a; truncate -s 2K live/b; truncate -s 70M live/c; truncate -s 3M live/d");
     assert_fault(scan(0), "more than 64 MB");
-    assert_has(t.problem.reason,
+    assert_has(t.problem.text,
                FORMAT(256, "%s (70 MB), %s (3 MB), %s (1 MB)", at("live/c"), at("live/d"), at("live/a")));
     shell("rm live/*; touch live/0");
     for (int i = 1; i < SYNC_ENTRIES_MAX; i++)

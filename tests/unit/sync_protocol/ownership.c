@@ -98,7 +98,7 @@ static void test_host_is_unfit_while_its_backup_fails(void **state)
     run(30 * S);
     protocol_status(&t.p, &status);
     assert_false(status.fit);
-    assert_string_equal(status.problem.reason, "too large");
+    assert_string_equal(status.problem.text, "too large");
     t.backup_fails = false;
     run(12 * S);
     protocol_status(&t.p, &status);

@@ -22,14 +22,14 @@ static void test_good_reads_do_not_hide_failing_commits(void **state)
     for (int step = 0; step < 300; step++) {
         run(1);
         protocol_status(&t.p, &s);
-        assert_string_equal(s.problem.reason, "full");
+        assert_string_equal(s.problem.text, "full");
     }
     t.commits_fail = false;
     while (t.commits == 0)
         run(1);
     change();
     protocol_status(&t.p, &s);
-    assert_string_equal(s.problem.reason, "");
+    assert_string_equal(s.problem.text, "");
 }
 
 static void test_steady_change_is_paced(void **state)

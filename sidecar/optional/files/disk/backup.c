@@ -33,7 +33,7 @@ static enum sync_result write_copy(struct plan *plan, const struct manifest *man
     struct problem cause = *problem;
 
     return sync_fail(problem, cause.remedy, "the copy in %s has failed: %s", SHORT_PATH(directory),
-                     cause.reason);
+                     cause.text);
 }
 
 static struct step *add_copy(struct plan *plan, const struct manifest_entry *entry)

@@ -342,7 +342,7 @@ enum sync_result exposure_judge(struct exposure *e, struct problem *ret_note, st
     if (refuse(e, problem) != SYNC_OK)
         return SYNC_FAILED;
     EXPOSURE_FOREACH (d, e)
-        if (d->real && d->differs && !ret_note->reason[0])
+        if (d->real && d->differs && !ret_note->text[0])
             describe_difference(d, "no user gains access to the synced files, but ",
                                 "make it equal on all hosts: once this host leads, its rights count",
                                 ret_note);

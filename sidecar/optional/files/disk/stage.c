@@ -246,7 +246,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
     struct parents_verdict parents;
     struct problem ignored;
 
-    return disk->dry_run.stable && !disk->dry_run.problem.reason[0] &&
+    return disk->dry_run.stable && !disk->dry_run.problem.text[0] &&
            disk_tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) ==
                SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
@@ -265,7 +265,7 @@ enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *m
         (age_ns < min_u64(last->entries * DRY_PAUSE_NS, DRY_PAUSE_MAX_NS) &&
          seems_unchanged(disk, manifest))) {
         *ret_problem = last->problem;
-        return last->problem.reason[0] ? SYNC_FAILED : SYNC_OK;
+        return last->problem.text[0] ? SYNC_FAILED : SYNC_OK;
     }
 
     struct space before = last->local;

@@ -252,7 +252,7 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
     add_family(m, "sync_problem_info", "gauge",
                "Why files cannot be stored or applied here, and what to do.");
     if (s->problem.remedy[0]) {
-        begin_sample(m, "", "problem", s->problem.reason, "remedy", s->problem.remedy);
+        begin_sample(m, "", "problem", s->problem.text, "remedy", s->problem.remedy);
         strbuf_add(m->out, "1\n");
     }
     add_metric(m, "sync_pushes_total", "counter", s->pushes, "Snapshots that this host stored.");
