@@ -18,9 +18,9 @@ PROCEDURE = re.compile(
     r"^(PROCEDURE galera_lease\.(\w+)\((.*?)\)\n    [A-Z].*?BEGIN\n)(.*?)(?=^END\$\$)", re.M | re.S
 )
 PARAMETER = re.compile(r"(?:IN|OUT|INOUT) (\w+) (.*?)(?:, (?=IN |OUT |INOUT )|$)")
-VARIABLES = re.compile(
-    r"^( *)DECLARE (?!EXIT |CONTINUE )(\w+(?:,\s+\w+)*) (.*?)(?:\s+DEFAULT\b.*)?;", re.M | re.S
-)
+VARIABLES = re.compile(r"\bDECLARE (?!EXIT |CONTINUE )(\w+(?:,\s+\w+)*) (.*?)(?:\s+DEFAULT\b.*)?;", re.S)
+# A bare END closes a BEGIN, or the CASE of an expression.
+BRACKET = re.compile(r"\b(?:BEGIN|CASE|END(?!\s+(?:IF|LOOP|REPEAT|WHILE)\b)(?:\s+CASE)?)\b")
 STATEMENT = re.compile(r"^( +)(?:SELECT|INSERT|UPDATE|DELETE|REPLACE|SET STATEMENT)\b", re.M)
 CURSOR = re.compile(r"\bCURSOR\b|\bFOR \w+ IN\b")
 OUR_TABLE = re.compile(r"(?<!CALL )(?<!@)\bgalera_lease\.\w")
@@ -53,23 +53,33 @@ def wrap_statement(sql: str, types: dict[str, str]) -> str:
     return "BEGIN\n" + textwrap.indent("\n".join([ABORT_HANDLER, *lines]), "    ") + "\nEND;"
 
 
+def follow_scopes(scopes: list[dict[str, str]], code: str) -> None:
+    """Applies CODE, up to a semicolon, to the types of the variables in each open block."""
+    for bracket in BRACKET.findall(code):
+        if not bracket.startswith("END"):
+            scopes.append({})
+        elif len(scopes) > 1:
+            scopes.pop()
+        else:
+            raise ValueError(f"an END has no BEGIN:{code}")
+    if variables := VARIABLES.search(code):
+        scopes[-1].update(dict.fromkeys(re.findall(r"\w+", variables[1]), " ".join(variables[2].split())))
+
+
 def wrap_body(body: str, parameters: dict[str, str]) -> str:
-    """The indentation tells where the scope of a variable ends."""
-    pieces, declared, code = [], [(0, name, kind) for name, kind in parameters.items()], code_of(body)
-    for found in re.finditer(r"[^;]*;|[^;]+", code):
+    pieces, scopes = [], [dict(parameters)]
+    for found in re.finditer(r"[^;]*;|[^;]+", code_of(body)):
         text, first = body[found.start() : found.end()], STATEMENT.search(found[0])
-        depth = min((len(blanks) for blanks in re.findall(r"\n( *)\S", found[0])), default=len(code))
-        declared = [variable for variable in declared if variable[0] <= depth]
-        if variables := VARIABLES.search(found[0]):
-            kind = " ".join(variables[3].split())
-            declared += [(len(variables[1]), name, kind) for name in re.findall(r"\w+", variables[2])]
+        follow_scopes(scopes, found[0])
         if table := OUR_TABLE.search(found[0]):
             if not first or table.start() < first.start() or CURSOR.search(found[0]):
                 raise ValueError(f"only a statement that begins a line may name a table; no cursor:{text}")
             sql = textwrap.dedent(text[first.start() :])
-            wrapped = wrap_statement(sql, {name: kind for _, name, kind in declared})
+            wrapped = wrap_statement(sql, {name: kind for scope in scopes for name, kind in scope.items()})
             text = text[: first.start()] + textwrap.indent(wrapped, first[1])
         pieces.append(text)
+    if len(scopes) > 1:
+        raise ValueError(f"a BEGIN has no END:\n{body}")
     return "".join(pieces)
 
 

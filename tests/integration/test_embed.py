@@ -95,6 +95,22 @@ def test_variable_of_an_ended_block_is_not_passed():
     assert "EXECUTE" in wrapped(body) and "USING" not in wrapped(body)
 
 
+@pytest.mark.parametrize(
+    "before, is_in_scope",
+    [
+        ("BEGIN DECLARE id INT; END;", False),
+        ("BEGIN\n    DECLARE id INT;\n    END;", False),
+        ("    DECLARE id INT;", True),
+        ("DECLARE id INT; DECLARE CONTINUE HANDLER FOR 1 BEGIN END;", True),
+        ("DECLARE id INT; SET a = CASE WHEN a THEN 'END' END; -- END", True),
+        ("DECLARE id INT; CASE a WHEN 1 THEN BEGIN END; END CASE; IF a THEN DO 1; END IF;", True),
+    ],
+)
+def test_scope_comes_from_begin_and_end(before, is_in_scope):
+    body = f"    {before}\n    DELETE FROM galera_lease.t WHERE id = 1;"
+    assert ("USING id" in wrapped(body)) == is_in_scope
+
+
 def test_calls_and_procedures_of_triggers_stay():
     assert "EXECUTE" not in wrapped("    CALL galera_lease.q(a);")
     assert "EXECUTE" not in wrapped("    DELETE FROM galera_lease.t;", "guard_row")
@@ -106,6 +122,8 @@ def test_calls_and_procedures_of_triggers_stay():
         "    DECLARE c CURSOR FOR\n        SELECT 1 FROM galera_lease.t;",
         "    IF EXISTS (SELECT 1 FROM galera_lease.t) THEN\n        DO 1;\n    END IF;",
         "    DELETE FROM galera_lease.t;\n    SET a = ROW_COUNT();",
+        "    BEGIN DO 1;",
+        "    DO 1; END;",
     ],
 )
 def test_what_dynamic_sql_would_miss_or_change_fails_the_build(body):
