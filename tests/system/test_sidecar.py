@@ -139,6 +139,17 @@ def guardians(member):
     return found
 
 
+def test_ps_shows_each_child_by_a_name(running_group):
+    """Without "galera-lease" in those names, `pkill -9 galera-lease` leaves them to stop the controller."""
+    pid = running_group.leader().process.pid
+    children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    names = set()
+    for child in children:
+        with contextlib.suppress(OSError):  # a check hook may have ended
+            names.add(pathlib.Path(f"/proc/{child}/comm").read_text().strip())
+    assert {"lease-guardian", "lease-supervise"} <= names
+
+
 @expect_events(UNDISTURBED)
 def test_killed_guardian_is_restarted(running_group):
     leader = running_group.leader()

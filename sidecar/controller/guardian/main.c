@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -545,6 +546,8 @@ int main(int argc, char *argv[])
 {
     struct guardian g = {};
 
+    /* We are executed through a descriptor. `pkill galera-lease` must not match the name (R5). */
+    prctl(PR_SET_NAME, "lease-guardian");
     log_set_nonblocking();
     if ((argc == 3 || argc == 5) && strcmp(argv[1], "--orphan") == 0)
         return run_orphan(argc, argv);

@@ -411,6 +411,7 @@ int supervise_fork(const char *record, int report_fd, const char **cgroup)
     /* Only SIGKILL may end the supervisors. Signals to the sidecar's group must not reach them. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
+    prctl(PR_SET_NAME, "lease-supervise"); /* `pkill galera-lease` must not match it */
     setsid();
     priority_raise();
     if (tree_probe_path(record, &last) == TREE_RUNNING)
