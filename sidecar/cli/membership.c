@@ -5,6 +5,7 @@
 
 #include "database/link/schema_age.h"
 #include "database/sql/verb_sql.h"
+#include "report/takeover.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 #include "util/wait.h"
@@ -59,10 +60,15 @@ static bool has_own_name(const struct config *c, const struct rows_member *m)
     return !has_ended(m) && strcmp(m->member.name, c->member) == 0;
 }
 
-/* R11: a member that cannot lead publishes priority 0. */
+/* One that has failed its rehearsal counts: it still tries, so a controller left here could get a rival. */
 static bool is_candidate(const struct config *c, const struct rows_member *m)
 {
-    return !has_ended(m) && !has_own_name(c, m) && m->member.priority > 0;
+    const struct takeover_question q = {.occasion = OCCASION_AT_ONCE,
+                                        .incumbent = c->member,
+                                        .ignores_rehearsal = true,
+                                        .patience_ms = TAKEOVER_WATCHED};
+
+    return takeover_is_ready(&q, m);
 }
 
 int membership_read(struct blocking *db, const struct config *c, struct membership *ret)

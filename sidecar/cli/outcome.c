@@ -8,8 +8,10 @@
 #include "cli/listing.h"
 #include "cli/membership.h"
 #include "database/blocking/report_read.h"
+#include "database/sql/request_outcome.h"
 #include "report/handover.h"
 #include "report/member_status.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -29,22 +31,16 @@
 #define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S)
 #define HEARTBEAT_LAG_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
-/* The request table has no code for success: the leader begins the outcome with this word. */
-static bool is_done(const char *outcome)
-{
-    return outcome && starts_with(outcome, "done");
-}
-
 /* @outcome NULL: we did not wait for it. @successor NULL: no new leader is expected. */
-static int print_json(uint64_t request, const char *claimed_by, const char *outcome,
+static int print_json(uint64_t request, const char *claimed_by, const struct request_outcome *outcome,
                       const struct blocking_successor *successor)
 {
-    json_auto_t *j = json_pack("{s:I, s:s, s:s?, s:b}", "request", (json_int_t)request, "member", claimed_by,
-                               "outcome", outcome, "done", is_done(outcome));
-    const char *forced = outcome ? strstr(outcome, ACTION_FORCED_TEXT) : NULL;
+    json_auto_t *j =
+        json_pack("{s:I, s:s, s:s?, s:b}", "request", (json_int_t)request, "member", claimed_by, "outcome",
+                  outcome ? outcome->text : NULL, "done", outcome && outcome->standing == OUTCOME_DONE);
 
-    if (forced)
-        json_object_set_new(j, "forced_stop", json_string(forced + strlen(ACTION_FORCED_TEXT)));
+    if (outcome && outcome->forced[0])
+        json_object_set_new(j, "forced_stop", json_string(outcome->forced));
     if (j && successor && successor_add_json(successor, j) != 0)
         return CLI_FAILED;
     return output_json(stdout, json_incref(j));
@@ -272,17 +268,18 @@ static int restart_exit_code(const char *previous, const struct blocking_success
                        previous, s->member);
 }
 
-static int print_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
+static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
+                         const struct request_outcome *outcome)
 {
-    bool done = is_done(outcome);
+    bool done = outcome->standing == OUTCOME_DONE;
     struct blocking_successor successor = {};
     int r = CLI_OK;
 
     if (!w->options->json) {
-        printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome);
+        printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome->text);
         fflush(stdout); /* the rest may take a while */
     }
-    if (!done && strstr(outcome, ACTION_UNREHEARSED_TEXT))
+    if (outcome->cause == OUTCOME_CAUSE_UNREHEARSED)
         output_error("{list} shows the remedy. To try anyway, add --ignore-rehearsal");
     bool start_failed =
         done && w->action->stops_controller && !await_and_print_successor(w, claimed_by, &successor);
@@ -301,15 +298,16 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by, c
 
 int outcome_await(const struct outcome_wait *w)
 {
-    char claimed_by[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
+    char claimed_by[ROWS_TEXT_MAX + 1];
+    struct request_outcome outcome;
     struct blocking_error error = {};
     struct progress progress = {};
     const struct wait wait = wait_until(w->until_ns, POLL_NS);
 
     for (;;) {
-        int r = blocking_read_outcome(*w->db, w->request_id, query_limit_ns(w), claimed_by, outcome, &error);
+        int r = blocking_read_outcome(*w->db, w->request_id, query_limit_ns(w), claimed_by, &outcome, &error);
 
-        if (r == 0 && !outcome[0] && !wait_is_over(&wait)) {
+        if (r == 0 && outcome.standing == OUTCOME_OPEN && !wait_is_over(&wait)) {
             progress_show(&progress, w, claimed_by);
             if (wait_again(&wait))
                 continue;
@@ -325,8 +323,8 @@ int outcome_await(const struct outcome_wait *w)
                                 r, &error);
             return CLI_TIMEOUT; /* not a failure: it may happen yet */
         }
-        if (outcome[0])
-            return print_outcome(w, claimed_by, outcome);
+        if (outcome.standing != OUTCOME_OPEN)
+            return print_outcome(w, claimed_by, &outcome);
         return output_fail(CLI_TIMEOUT, "%s within the time limit; the request stays",
                            claimed_by[0] ? "the leader has started but not finished"
                                          : "no leader took the request");
@@ -374,36 +372,34 @@ static void print_reasons(const struct listing *l, const char *except)
     }
 }
 
-enum availability { AVAILABILITY_NONE, AVAILABILITY_UNCLEAR, AVAILABILITY_READY };
-
-/*
- * Can another member lead, or the one that --to names? A former leader publishes priority 0 until it sees the
- * current epoch. So the answer is AVAILABILITY_UNCLEAR for a member that has not seen it yet.
- */
-static enum availability successor_availability(const struct listing *l, const struct cli_options *o)
+static struct takeover_question question_for(const struct listing *l, enum takeover_occasion occasion)
 {
-    const char *target = o->to_member;
-    enum availability best = AVAILABILITY_NONE;
+    return (struct takeover_question){
+        .occasion = occasion, .context = {.row = l->row, .ttl_ms = l->ttl_ms, .freshness = l->freshness}};
+}
 
-    for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
-        if (listing_state_char(l, m) == '-' || strcmp(m->member.name, l->row->holder) == 0 ||
-            (m->member.cannot_claim && !o->ignore_rehearsal) ||
-            (target && strcmp(m->member.name, target) != 0))
-            continue;
-        if (m->member.priority > 0)
-            return AVAILABILITY_READY;
-        if (m->member.epoch_seen < l->row->version.epoch)
-            best = AVAILABILITY_UNCLEAR;
-    }
-    return best;
+/* Can another member lead, or the one that --to names? */
+static bool has_successor(const struct listing *l, const struct cli_options *o,
+                          enum takeover_occasion occasion)
+{
+    struct takeover_question q = question_for(l, occasion);
+
+    q.incumbent = l->row->holder;
+    q.ignores_rehearsal = o->ignore_rehearsal;
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
+        if ((!o->to_member || strcmp(m->member.name, o->to_member) == 0) && takeover_is_ready(&q, m))
+            return true;
+    return false;
 }
 
 static void warn_about_no_candidate(const struct listing *l)
 {
+    struct takeover_question eligible = question_for(l, OCCASION_AT_ONCE);
     bool electable = true, any_fails = false;
 
+    eligible.ignores_rehearsal = true;
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
-        bool fails = m->member.cannot_claim && m->member.priority > 0 && listing_state_char(l, m) != '-';
+        bool fails = m->member.cannot_claim && takeover_is_ready(&eligible, m);
 
         any_fails = any_fails || fails;
         if (strcmp(m->member.name, l->row->holder) == 0)
@@ -435,11 +431,12 @@ bool successor_await_candidate(struct blocking *db, const struct config *c, cons
         if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return !o->all;
         listing.members = members;
-        enum availability availability = successor_availability(&listing, o);
-
-        if (availability == AVAILABILITY_UNCLEAR && wait_again(&wait))
+        if (has_successor(&listing, o, OCCASION_AT_ONCE))
+            return true;
+        /* The previous leader shows whether it is eligible once it has seen the current epoch. */
+        if (has_successor(&listing, o, OCCASION_STEP_DOWN) && wait_again(&wait))
             continue;
-        if (availability == AVAILABILITY_READY || o->to_member)
+        if (o->to_member)
             return true;
         /* Watch the heartbeats once, so that the warning can give each live member's reason. */
         if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) {
@@ -479,18 +476,18 @@ void successor_explain_none(struct blocking *db, const struct config *c)
 }
 
 /* NULL: the member's row shows no cause. */
-static const char *find_cause(const struct rows_member *m, char *buf, size_t size)
+static const char *find_cause(const struct rows_member *m, char buf[static TAKEOVER_TEXT_SIZE])
 {
+    const struct takeover_question q = {.occasion = OCCASION_AT_ONCE, .patience_ms = TAKEOVER_WATCHED};
+    enum takeover answer = takeover_judge(&q, m);
     struct conditions all;
 
-    if (rows_member_has_role(m, "ended"))
-        return "Its sidecar has ended.";
     member_detail_conditions(&m->detail, &all);
     const struct condition *c = conditions_first(&all, EFFECT_UNFIT | EFFECT_WARNS);
 
-    if (c)
-        return condition_sentence(c, buf, size);
-    return m->member.priority == 0 || m->member.cannot_claim ? m->why_not : NULL;
+    if (c && answer != TAKEOVER_ENDED)
+        return condition_sentence(c, buf, TAKEOVER_TEXT_SIZE);
+    return answer == TAKEOVER_READY ? NULL : takeover_describe(answer, m, buf);
 }
 
 void successor_explain_miss(struct blocking *db, const struct config *c, const struct blocking_successor *s,
@@ -498,7 +495,7 @@ void successor_explain_miss(struct blocking *db, const struct config *c, const s
 {
     const struct wait wait =
         wait_within(db ? min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(db) / 2) : 0, 4 * POLL_NS);
-    char text[2 * PROBLEM_TEXT_SIZE];
+    char text[TAKEOVER_TEXT_SIZE];
 
     for (bool has_time = !wait_is_over(&wait); has_time; has_time = wait_again(&wait)) {
         _cleanup_(freep) struct rows_member *members = NULL;
@@ -510,7 +507,7 @@ void successor_explain_miss(struct blocking *db, const struct config *c, const s
             break;
         for (size_t i = 0; i < count; i++)
             if (strcmp(members[i].member.name, target) == 0)
-                cause = find_cause(&members[i], text, sizeof text);
+                cause = find_cause(&members[i], text);
         if (cause) {
             output_error("%s leads, not %s: %s", s->member, target, cause);
             return;

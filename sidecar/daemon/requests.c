@@ -19,6 +19,8 @@
 #include "daemon/files/sync_child.h"
 #include "daemon/members.h"
 #include "daemon/sidecar.h"
+#include "database/sql/request_outcome.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -88,7 +90,7 @@ static void finish_request(struct sidecar *sc, const char *outcome)
     char text[ROWS_TEXT_MAX + 1] = "";
 
     if (sc->requests.stopped && stops_last_force(&sc->stops)[0]) {
-        strbuf_append_or_cut(text, sizeof text, "%.190s" ACTION_FORCED_TEXT "%s", outcome,
+        strbuf_append_or_cut(text, sizeof text, "%.190s" OUTCOME_FORCED_TEXT "%s", outcome,
                              stops_last_force(&sc->stops));
         utf8_sanitise(text); /* a character may have been cut */
     }
@@ -208,41 +210,17 @@ void requests_claim_next(struct sidecar *sc, const struct client_answer *a)
 
 /* ------------------------------------------------------------------ checks that can refuse a request */
 
-static const struct lease_peer *find_peer(const struct lease *l, const char *name)
+/* The members to which a switchover would work now: "m2, m3". */
+static void list_candidates(const struct sidecar *sc, char *buf, size_t size)
 {
-    for (uint32_t i = 0; i < l->peer_count; i++)
-        if (strcmp(l->peers[i].member.name, name) == 0)
-            return &l->peers[i];
-    return NULL;
-}
+    size_t count;
+    const struct rows_member *members = client_members(sc->client, &count);
 
-/*
- * A peer looks alive only after we have seen its heartbeat change. If we never have, it counts as silent only
- * after we have had our role for one ttl.
- */
-static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
-{
-    return !lease_peer_alive(l, p) &&
-           (p->heartbeat_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
-}
-
-/* A member that has just joined is not silent, although no leader has seen its heartbeat change yet. */
-static bool has_just_joined(const struct sidecar *sc, const struct lease_peer *p, const struct rows_member *m)
-{
-    uint64_t ttl_ms = sc->config->timing.ttl_ns / LEASE_NS_PER_MS;
-
-    return p->heartbeat_slow_ns == 0 && m && m->seen_ms <= rows_silence_ms(ttl_ms, &sc->lease.row) &&
-           !rows_member_silent(m, ttl_ms, &sc->lease.row);
-}
-
-/* The members that could take the lease now: "m2, m3". */
-static void list_candidates(const struct lease *l, char *buf, size_t size)
-{
     buf[0] = '\0';
-    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
-        if (p->member.priority != 0 && lease_peer_alive(l, p) &&
-            strcmp(p->member.name, l->config.member) != 0)
-            strbuf_append_item(buf, size, p->member.name);
+    for (const struct rows_member *m = members; m < members + count; m++)
+        if (takeover_peer_is_alive(&sc->lease, m) &&
+            takeover_judge_peer(&sc->lease, m, OCCASION_SWITCHOVER, false) == TAKEOVER_READY)
+            strbuf_append_item(buf, size, m->member.name);
 }
 
 /*
@@ -252,16 +230,16 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
  */
 static bool refuse_if_silent(struct sidecar *sc, const char *target)
 {
-    const struct lease_peer *p = find_peer(&sc->lease, target);
-    const struct rows_member *info = client_member_info(sc->client, target);
+    const struct rows_member *m = client_member_info(sc->client, target);
+    enum takeover answer = m ? takeover_judge_peer(&sc->lease, m, OCCASION_SWITCHOVER, true) : TAKEOVER_READY;
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
-    if (!p || !is_surely_silent(&sc->lease, p) || has_just_joined(sc, p, info))
+    if (answer != TAKEOVER_SILENT && answer != TAKEOVER_ENDED)
         return false;
-    list_candidates(&sc->lease, others, sizeof others);
+    list_candidates(sc, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
-             info ? info->seen_at : "?", others[0] ? others : "none");
+             m->seen_at, others[0] ? others : "none");
     finish_request(sc, outcome);
     return true;
 }
@@ -307,22 +285,6 @@ static bool await_target(struct sidecar *sc, const char *target)
 }
 
 /*
- * R11: might this other member take the lease? If we have not seen its heartbeat change yet, the age of its
- * row shows whether it is alive (database/sql/shared_time.h). Priority 0 excludes a member only once it has
- * seen our epoch, because the previous leader publishes 0 until then.
- */
-static bool is_candidate(const struct sidecar *sc, const struct lease_peer *p)
-{
-    const struct lease *l = &sc->lease;
-    const struct rows_member *info = client_member_info(sc->client, p->member.name);
-    bool recent = info && info->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
-    bool ended = rows_nonce_is_zero(&p->member.incarnation);
-
-    return strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&
-           (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch);
-}
-
-/*
  * R36.7: may this request run although the successor has failed its rehearsal of a takeover? It may if the
  * operator says so, or if it comes from `galera-lease stop`, which needs no successor.
  */
@@ -332,28 +294,21 @@ static bool ignores_rehearsals(const struct rows_request *q)
            starts_with(q->reason, ACTION_FORCE_PREFIX ACTION_IGNORE_REHEARSAL_PREFIX);
 }
 
-static bool has_successor(const struct sidecar *sc)
+/* R11: a member that might take the lease after a step-down; NULL: there is none. */
+static const struct rows_member *find_successor(const struct sidecar *sc, bool ignores_rehearsal)
 {
-    for (const struct lease_peer *p = sc->lease.peers; p < sc->lease.peers + sc->lease.peer_count; p++)
-        if (is_candidate(sc, p) && (!p->member.cannot_claim || ignores_rehearsals(&sc->requests.current)))
-            return true;
-    return false;
+    size_t count;
+    const struct rows_member *members = client_members(sc->client, &count);
+
+    for (const struct rows_member *m = members; m < members + count; m++)
+        if (takeover_judge_peer(&sc->lease, m, OCCASION_STEP_DOWN, ignores_rehearsal) == TAKEOVER_READY)
+            return m;
+    return NULL;
 }
 
-/*
- * Refuses the request because of @member's failed rehearsal. The outcome's text is limited in length, so it
- * gives the cause from @failure without the list of database nodes.
- */
-static void refuse_for_rehearsal(struct sidecar *sc, const char *member, const char *failure)
+static bool has_successor(const struct sidecar *sc)
 {
-    const char *cause = strstr(strstr(failure, " on ") ?: failure, ": ");
-    char outcome[ROWS_TEXT_MAX + 1];
-
-    utf8_copy(outcome, sizeof outcome,
-              FORMAT(2 * sizeof outcome,
-                     "refused: nothing was stopped, because %s " ACTION_UNREHEARSED_TEXT "%s", member,
-                     cause ?: ""));
-    finish_request(sc, outcome);
+    return find_successor(sc, ignores_rehearsals(&sc->requests.current)) != NULL;
 }
 
 /*
@@ -364,7 +319,7 @@ static bool refuse_if_cannot_claim(struct sidecar *sc, const char *member)
 {
     const struct condition *own = conditions_first(&sc->conditions, EFFECT_RANKS_LAST);
     const struct rows_member *m = client_member_info(sc->client, member);
-    char text[2 * PROBLEM_TEXT_SIZE];
+    char text[TAKEOVER_TEXT_SIZE], outcome[ROWS_TEXT_MAX + 1];
     const char *failure;
 
     if (strcmp(member, sc->config->member) == 0)
@@ -373,7 +328,14 @@ static bool refuse_if_cannot_claim(struct sidecar *sc, const char *member)
         failure = m ? rows_member_claim_failure(m, text, sizeof text) : NULL;
     if (!failure || ignores_rehearsals(&sc->requests.current))
         return false;
-    refuse_for_rehearsal(sc, member, failure);
+    /* An outcome has no room for the list of database nodes. */
+    const char *error = condition_claim_error(failure);
+
+    utf8_copy(outcome, sizeof outcome,
+              FORMAT(2 * sizeof outcome,
+                     "refused: nothing was stopped, because %s " OUTCOME_UNREHEARSED_TEXT "%s%s", member,
+                     error[0] ? ": " : "", error));
+    finish_request(sc, outcome);
     return true;
 }
 
@@ -388,9 +350,10 @@ static bool refuse_if_none_can_claim(struct sidecar *sc)
 
     if (has_successor(sc) || (eligible && !l->election.cannot_claim))
         return false;
-    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
-        if (is_candidate(sc, p) && refuse_if_cannot_claim(sc, p->member.name))
-            return true;
+    const struct rows_member *failed = find_successor(sc, true);
+
+    if (failed)
+        return refuse_if_cannot_claim(sc, failed->member.name);
     return eligible && refuse_if_cannot_claim(sc, sc->config->member);
 }
 
@@ -432,7 +395,7 @@ static bool refuse_in_maintenance(struct sidecar *sc)
         finish_request(sc, FORMAT(64, "refused: there is no %s during a %s", action_origin_names[origin],
                                   held ? "hold" : "package upgrade"));
     else if (timers_job_runs(sc))
-        finish_request(sc, ACTION_JOB_REFUSAL);
+        finish_request(sc, OUTCOME_JOB_REFUSAL);
     else if (config_driver(sc->config)->starts_once)
         finish_request(sc, ONCE_REFUSAL);
     return sc->requests.id == 0;
@@ -466,7 +429,7 @@ static bool refuse_if_unstored(struct sidecar *sc)
 {
     if (!sync_child_status(&sc->sync)->push_fails || is_forced(&sc->requests.current))
         return false;
-    finish_with_unstored_files(sc, "refused: " ACTION_UNSTORED_TEXT " (--force hands over without them)");
+    finish_with_unstored_files(sc, "refused: " OUTCOME_UNSTORED_TEXT " (--force hands over without them)");
     return true;
 }
 
@@ -655,10 +618,10 @@ void requests_apply_note(struct sidecar *sc, const struct lease_command *c)
     } else if (!hold && c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_ACQUIRING &&
                c->note.reason == LEASE_REASON_SYNC) {
         finish_with_unstored_files(sc,
-                                   "refused: " ACTION_UNSTORED_TEXT ", so the controller starts here again "
+                                   "refused: " OUTCOME_UNSTORED_TEXT ", so the controller starts here again "
                                    "(--force hands over without them)");
     } else if (now_follower && sync_child_missed_flush(&sc->sync)) {
-        finish_with_unstored_files(sc, "done: the controller is stopped, but " ACTION_UNSTORED_TEXT);
+        finish_with_unstored_files(sc, "done: the controller is stopped, but " OUTCOME_UNSTORED_TEXT);
     } else if (now_follower && !sc->requests.lease_released) {
         finish_request(
             sc, "done: the controller is stopped; the lease was not given back: it ran out or was lost");

@@ -6,6 +6,7 @@
 #include "report/rules.h"
 #include "report/stop_text.h"
 #include "report/sync_cost.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/strbuf.h"
@@ -39,11 +40,13 @@ static const struct rows_member *find_witness(const struct lease_facts *f)
  * Is there an eligible member whose start has not failed? Then the fault may lie with the failed host, not
  * with the files, and we do not advise a restore: it could discard good data.
  */
-static bool next_host_may_succeed(const struct lease_facts *f, const struct rows_member *failed)
+static bool next_host_may_succeed(const struct lease_facts *f)
 {
+    const struct takeover_question next = {
+        .occasion = OCCASION_AT_ONCE, .context = f->context, .ignores_rehearsal = true};
+
     FACTS_FOREACH_MEMBER (m, f)
-        if (m != failed && facts_member_is_alive(f, m) && m->member.priority != 0 &&
-            m->detail.start.result != START_FAILED)
+        if (takeover_is_ready(&next, m) && m->detail.start.result != START_FAILED)
             return true;
     return false;
 }
@@ -54,7 +57,7 @@ static void add_suspect_findings(const struct lease_facts *f, struct lease_repor
     char paths[2 * DETAIL_TEXT_SIZE] = "";
 
     if (!m || !f->files || f->files->mode != SYNC_MODE_ON || rules_controller_runs(f) ||
-        next_host_may_succeed(f, m))
+        next_host_may_succeed(f))
         return;
     const struct member_sync *files = &m->detail.files;
 

@@ -101,16 +101,6 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     }
 }
 
-bool member_status_can_take_over(const struct member_context *s, const struct rows_member *m,
-                                 uint64_t limit_ms)
-{
-    if (member_status_state_char(s, m) != 'f' || member_status_is_holder(s, m) ||
-        member_status_lacks_sync(s, m) || m->differs || m->cut_off || m->member.cannot_claim ||
-        member_status_start_failed(m))
-        return false;
-    return m->has_takeover ? m->takeover_ms <= limit_ms : rows_member_reason(m) == ROWS_REASON_OTHER_LEASE;
-}
-
 bool member_status_leader_unknown(const struct member_context *s, const struct rows_member *members,
                                   size_t count)
 {

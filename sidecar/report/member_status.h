@@ -38,10 +38,6 @@ const char *member_status_why_not(const struct rows_member *member);
 void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
                            char *buf, size_t size);
 
-/* Could it provide the service within @limit_ms (R17, R22)? */
-bool member_status_can_take_over(const struct member_context *member_context,
-                                 const struct rows_member *member, uint64_t limit_ms);
-
 /* True if we cannot tell who leads: the rows are old, or the holder was not watched for long enough. */
 bool member_status_leader_unknown(const struct member_context *member_context,
                                   const struct rows_member *members, size_t count);

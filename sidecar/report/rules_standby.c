@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "report/rules.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -17,7 +18,9 @@ static const struct rows_member *find_best_follower(const struct lease_facts *f)
     const struct rows_member *best = NULL;
 
     FACTS_FOREACH_MEMBER (m, f) {
-        if (member_status_state_char(&f->context, m) == '-' || member_status_is_holder(&f->context, m))
+        enum takeover answer = takeover_judge_standby(&f->context, m, UINT64_MAX);
+
+        if (answer == TAKEOVER_INCUMBENT || answer == TAKEOVER_ENDED || answer == TAKEOVER_SILENT)
             continue;
         if (!best || (m->has_takeover && (!best->has_takeover || m->takeover_ms < best->takeover_ms)))
             best = m;
@@ -28,7 +31,7 @@ static const struct rows_member *find_best_follower(const struct lease_facts *f)
 /* A member that was not watched for long enough may be ready. Count it as ready, to avoid a false warning. */
 static bool may_take_over(const struct lease_facts *f, const struct rows_member *m, uint64_t limit_ms)
 {
-    return m->pace == ROWS_PACE_UNKNOWN || member_status_can_take_over(&f->context, m, limit_ms);
+    return m->pace == ROWS_PACE_UNKNOWN || takeover_judge_standby(&f->context, m, limit_ms) == TAKEOVER_READY;
 }
 
 static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
@@ -103,36 +106,24 @@ static void add_host_loss_findings(const struct lease_facts *f, uint64_t limit_m
                    bound->member.name);
 }
 
-void rules_failover(const struct lease_facts *f, struct lease_report *report)
+static void add_unready_standby(const struct lease_facts *f, const struct rows_member *best,
+                                uint64_t limit_ms, struct lease_report *report)
 {
-    /* An operator's hold delays the takeover on purpose. So no time limit applies during a hold. */
-    uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms;
-    const struct rows_member *best = find_best_follower(f);
-    const char *leader = f->context.row->holder, *name = best ? best->member.name : "";
+    /* These have a finding of their own, with the remedy. */
+    static const char *const doubts[TAKEOVER_ANSWERS] = {[TAKEOVER_CANNOT_CLAIM] = "has failed its rehearsal",
+                                                         [TAKEOVER_DIFFERS] = "has other settings",
+                                                         [TAKEOVER_CUT_OFF] =
+                                                             "is cut off from a floating IP's network",
+                                                         [TAKEOVER_START_FAILED] = "failed its last start"};
+    const char *leader = f->context.row->holder, *name = best->member.name;
     const char *remedy = FORMAT(FINDING_TEXT_SIZE, advise("run {status} on %s"), name);
+    enum takeover answer = takeover_judge_standby(&f->context, best, limit_ms);
+    char text[TAKEOVER_TEXT_SIZE];
 
-    if (!report_has(report, REPORT_LEADER))
-        return;
-    if (has_ready_follower(f, limit_ms))
-        add_host_loss_findings(f, limit_ms, report);
-    else if (!best)
-        add_no_standby(f, report);
-    else if (best->member.cannot_claim)
+    if (doubts[answer])
         report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
-                   "no other member is sure to take over if %s failed: %s has failed its rehearsal", leader,
-                   name);
-    else if (!best->has_takeover)
-        report_add(report, REPORT_NO_FAILOVER, NULL, remedy,
-                   "no other member could lead if %s failed. %s: %s", leader, name,
-                   member_status_why_not(best));
-    else if (best->takeover_ms <= limit_ms &&
-             (best->differs || best->cut_off || member_status_start_failed(best)))
-        report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
-                   "no other member is sure to take over if %s failed: %s %s", leader, name,
-                   best->differs   ? "has other settings"
-                   : best->cut_off ? "is cut off from a floating IP's network"
-                                   : "failed its last start");
-    else
+                   "no other member is sure to take over if %s failed: %s %s", leader, name, doubts[answer]);
+    else if (answer == TAKEOVER_SLOW)
         report_add(
             report, REPORT_NO_FAILOVER, NULL,
             best->member.priority == 0
@@ -140,6 +131,26 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
                 : remedy,
             "no other member is sure to take over from %s within %.1f s: %s needs up to %.1f s", leader,
             (double)f->failover_ms / 1e3, name, (double)best->takeover_ms / 1e3);
+    else
+        report_add(report, REPORT_NO_FAILOVER, NULL, remedy,
+                   "no other member could lead if %s failed. %s: %s", leader, name,
+                   takeover_describe(answer, best, text));
+}
+
+void rules_failover(const struct lease_facts *f, struct lease_report *report)
+{
+    /* An operator's hold delays the takeover on purpose. So no time limit applies during a hold. */
+    uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms;
+    const struct rows_member *best = find_best_follower(f);
+
+    if (!report_has(report, REPORT_LEADER))
+        return;
+    if (has_ready_follower(f, limit_ms))
+        add_host_loss_findings(f, limit_ms, report);
+    else if (best)
+        add_unready_standby(f, best, limit_ms, report);
+    else
+        add_no_standby(f, report);
 }
 
 /*
@@ -153,7 +164,7 @@ static void add_unproven_findings(const struct lease_facts *f, struct lease_repo
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.known && m->detail.start.result != START_GOOD &&
             rows_member_reason(m) != ROWS_REASON_OTHER_LEASE && /* a drill of this lease cannot test it */
-            member_status_can_take_over(&f->context, m, UINT64_MAX))
+            takeover_judge_standby(&f->context, m, UINT64_MAX) == TAKEOVER_READY)
             strbuf_append_item(
                 names, sizeof names,
                 FORMAT(128, "%s (%s)", m->member.name,

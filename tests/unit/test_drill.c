@@ -8,6 +8,7 @@
 
 #include "cli/drill/drill.h"
 #include "cli/exit_codes.h"
+#include "database/sql/request_outcome.h"
 
 #define S LEASE_NS_PER_S
 
@@ -70,7 +71,7 @@ static void expect_request(const char *target, const char *outcome)
     assert_string_equal(run(60), target);
     view.facts.requests++;
     view.facts.request_epoch = row.version.epoch;
-    strcpy(view.facts.outcome, outcome);
+    view.facts.outcome = request_outcome_decode(outcome);
 }
 
 static void expect_move(size_t host)
@@ -142,7 +143,7 @@ static void test_no_move_while_a_job_runs(void **state)
     strcpy(view.job, "backup.service");
     assert_string_equal(run(5000), "");
     view.job[0] = '\0';
-    expect_request("b", ACTION_JOB_REFUSAL); /* the next job has just begun */
+    expect_request("b", OUTCOME_JOB_REFUSAL); /* the next job has just begun */
     expect_move(B);
     expect_move(C);
     expect_move(A);
@@ -431,7 +432,7 @@ static void test_interrupt_waits_for_the_forced_stop(void **state)
     expect_request("kill", "");
     drill_interrupt(&drill, "told");
     assert_string_equal(run(10), "");
-    strcpy(view.facts.outcome, PASSED);
+    view.facts.outcome = request_outcome_decode(PASSED);
     start_on(A);
     expect_end("puu", "a", "told");
 }

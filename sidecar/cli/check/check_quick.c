@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/check/check.h"
+#include "report/takeover.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -62,7 +63,7 @@ static bool has_quick_standby(const struct check_facts *facts)
     uint64_t limit_ms = lease_timing_quick_failover_ns(&facts->config->timing) / LEASE_NS_PER_MS;
 
     for (size_t i = 0; i < d->member_count; i++)
-        if (member_status_can_take_over(&context, &d->members[i], limit_ms))
+        if (takeover_judge_standby(&context, &d->members[i], limit_ms) == TAKEOVER_READY)
             return true;
     return false;
 }

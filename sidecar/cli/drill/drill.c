@@ -2,6 +2,8 @@
 
 #include "cli/exit_codes.h"
 #include "database/facts/reason.h"
+#include "database/sql/request_outcome.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -39,10 +41,19 @@ static bool is_silent(const struct drill *d, const struct drill_view *v, const s
     return !m || rows_member_silent(m, d->times.ttl_ns / LEASE_NS_PER_MS, v->row);
 }
 
-/* A member that backs off has priority 0, but a switchover ends that (R11). */
+/* A drill moves the controller by switchovers. */
+static enum takeover judge(const struct drill *d, const struct drill_view *v, const struct rows_member *m)
+{
+    const struct takeover_question q = {
+        .occasion = OCCASION_SWITCHOVER,
+        .context = {.row = v->row, .ttl_ms = d->times.ttl_ns / LEASE_NS_PER_MS}};
+
+    return takeover_judge(&q, m);
+}
+
 static bool is_ready(const struct drill *d, const struct drill_view *v, const struct rows_member *m)
 {
-    return !is_silent(d, v, m) && !m->member.cannot_claim && (m->member.priority > 0 || m->has_takeover);
+    return m && judge(d, v, m) == TAKEOVER_READY;
 }
 
 static bool holder_has_role(const struct drill_view *v, const char *role)
@@ -104,13 +115,10 @@ static void fail_host(struct drill *d, struct drill_host *h, enum drill_source s
 static void fail_unready_host(struct drill *d, const struct drill_view *v, struct drill_host *h)
 {
     const struct rows_member *m = find_member(v, h->name);
-    char text[DRILL_TEXT_SIZE];
+    char text[TAKEOVER_TEXT_SIZE];
 
     fail_host(d, h, SOURCE_DRILL,
-              !m                                 ? "It is no longer a member."
-              : rows_member_has_role(m, "ended") ? TEXT("Its sidecar ended at %s (UTC).", m->seen_at)
-              : is_silent(d, v, m)               ? TEXT("Not seen since %s (UTC).", m->seen_at)
-: rows_member_claim_failure(m, text, sizeof text) ?: m->why_not);
+              m ? takeover_describe(judge(d, v, m), m, text) : "It is no longer a member.");
 }
 
 /* ---- the plan ---- */
@@ -460,28 +468,29 @@ static void read_answer(struct drill *d, const struct drill_view *v)
     struct drill_host *h = k->host;
     bool written = v->facts.requests > k->requests;
 
-    if (!h || k->answered_ns != 0 || (written ? !v->facts.outcome[0] : d->now_ns - k->asked_ns < RETRY_NS))
+    if (!h || k->answered_ns != 0 ||
+        (written ? v->facts.outcome.standing == OUTCOME_OPEN : d->now_ns - k->asked_ns < RETRY_NS))
         return;
-    if (written && strcmp(v->facts.outcome, ACTION_JOB_REFUSAL) == 0) {
+    if (written && v->facts.outcome.cause == OUTCOME_CAUSE_JOB) {
         k->host = NULL;
         d->outage.host = NULL;
         return;
     }
-    if (!written || starts_with(v->facts.outcome, "refused")) {
-        drill_interrupt(d, written ? TEXT("%s %s", h->name, v->facts.outcome)
+    if (!written || v->facts.outcome.standing == OUTCOME_REFUSED) {
+        drill_interrupt(d, written ? TEXT("%s %s", h->name, v->facts.outcome.text)
                                    : TEXT("the request for a forced stop on %s was not written", h->name));
         k->host = NULL;
         return;
     }
     k->answered_ns = d->now_ns;
     k->epoch = v->facts.request_epoch;
-    h->stop = drill_answer_decode(v->facts.outcome);
+    h->stop = drill_answer_decode(v->facts.outcome.text);
     h->moved = true;
     if (h->stop.snapshot != 0)
         d->snapshot = h->stop.snapshot;
     if (h->stop.verdict == VERDICT_NONE)
         fail_host(d, h, SOURCE_FENCE,
-                  TEXT("Its sidecar did not report a forced stop, but \"%s\".", v->facts.outcome));
+                  TEXT("Its sidecar did not report a forced stop, but \"%s\".", v->facts.outcome.text));
     else if (h->stop.verdict != VERDICT_PASSED)
         fail_host(d, h, SOURCE_FENCE, h->stop.text);
     extend_deadline(d);
@@ -542,13 +551,13 @@ static bool follow_request(struct drill *d, const struct drill_view *v)
 
     if (m->tries == 0)
         return false;
-    if (written && !starts_with(v->facts.outcome, "refused"))
+    if (written && v->facts.outcome.standing != OUTCOME_REFUSED)
         return same_epoch;
     if (written)
-        utf8_copy(m->error, sizeof m->error, v->facts.outcome);
+        utf8_copy(m->error, sizeof m->error, v->facts.outcome.text);
     if (same_epoch && d->now_ns - m->asked_ns < RETRY_NS)
         return true;
-    if (written && strcmp(v->facts.outcome, ACTION_JOB_REFUSAL) == 0) {
+    if (written && v->facts.outcome.cause == OUTCOME_CAUSE_JOB) {
         *m = (struct drill_move){};
         d->outage.host = NULL;
         return false;

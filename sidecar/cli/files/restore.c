@@ -6,6 +6,7 @@
 #include "cli/membership.h"
 #include "cli/outcome.h"
 #include "database/sql/sync_sql.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -134,6 +135,17 @@ static int submit(struct restore *t, enum action action, const char *target, uin
     return session_print_error("the next start applies the snapshot, but the restart failed", r, &error);
 }
 
+/* Might @m start the controller next, at least if we name it? */
+static bool may_start(const struct config *c, const struct rows_member *m)
+{
+    const struct takeover_question q = {.occasion = OCCASION_SWITCHOVER,
+                                        .ignores_rehearsal = true,
+                                        .patience_ms =
+                                            lease_timing_peer_timeout_ns(&c->timing) / LEASE_NS_PER_MS};
+
+    return takeover_is_ready(&q, m);
+}
+
 /*
  * After failed starts, all members may back off for minutes. This names one as the next leader: if it can,
  * the one that stored the head, because it may have newer files (R24). *@ret_starts: some member will take
@@ -142,7 +154,7 @@ static int submit(struct restore *t, enum action action, const char *target, uin
 static int end_backoff(struct restore *t, bool *ret_starts)
 {
     const struct files *f = &t->job->files;
-    uint64_t alive_ms = lease_timing_peer_timeout_ns(&f->config->timing) / LEASE_NS_PER_MS, request = 0;
+    uint64_t request = 0;
     _cleanup_(freep) struct rows_member *members = NULL;
     _cleanup_(table_freep) struct table *storer = NULL;
     const char *next = NULL;
@@ -154,7 +166,8 @@ static int end_backoff(struct restore *t, bool *ret_starts)
     for (size_t i = 0; r == CLI_OK && i < count; i++) {
         const struct rows_member *m = &members[i];
 
-        if ((!m->has_takeover && m->reason != ROWS_REASON_CANNOT_CLAIM) || m->seen_ms > alive_ms)
+        /* Without a takeover time it does not compete for this row, as if the lease is retired. */
+        if (!may_start(f->config, m) || !(m->has_takeover || m->member.cannot_claim))
             continue;
         *ret_starts = true;
         if (m->member.priority != 0)
@@ -196,17 +209,18 @@ static void read_event(struct restore *t)
 static bool restart_was_refused(struct restore *t)
 {
     const struct files *f = &t->job->files;
-    char member[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
+    char member[ROWS_TEXT_MAX + 1];
+    struct request_outcome outcome;
     struct blocking_error error = {};
-    int r = blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, outcome, &error);
+    int r = blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, &outcome, &error);
 
     if (r != BLOCKING_OK && error.text[0] && !t->warned) {
         output_error("warning: cannot read the answer to the restart: %s", error.text);
         t->warned = true;
     }
-    if (r != BLOCKING_OK || !starts_with(outcome, "refused"))
+    if (r != BLOCKING_OK || outcome.standing != OUTCOME_REFUSED)
         return false;
-    strcpy(t->refusal, outcome);
+    strcpy(t->refusal, outcome.text);
     return true;
 }
 
@@ -242,15 +256,14 @@ static int await_start(const struct restore *t)
 /* Call while the request is open. Fails after a failed start, unless another member may still apply it. */
 static int note_failed_starts(struct restore *t, const struct membership_rows *members)
 {
-    uint64_t alive_ms = lease_timing_peer_timeout_ns(&t->job->files.config->timing) / LEASE_NS_PER_MS;
     const struct rows_member *failed = start_find_failed(members->list, members->count, t->epoch);
     bool another_may = false;
 
     for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
         if (start_find_failed(m, 1, t->epoch))
             t->failed_epoch = max_u64(t->failed_epoch, m->detail.start.epoch);
-        else if (m->seen_ms <= alive_ms && !rows_member_has_role(m, "ended"))
-            another_may = another_may || m->member.priority > 0 || m->has_takeover;
+        else if (may_start(t->job->files.config, m))
+            another_may = true;
     if (!failed || another_may)
         return CLI_OK;
     output_error("the snapshot is not restored yet. The request stays: the next start applies it");

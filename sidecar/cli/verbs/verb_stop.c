@@ -7,6 +7,7 @@
 #include "cli/running_job.h"
 #include "cli/lease_rows.h"
 #include "cli/outcome.h"
+#include "database/sql/request_outcome.h"
 #include "database/sql/sync_sql.h"
 #include "database/sql/verb_sql.h"
 #include "report/stop_text.h"
@@ -32,8 +33,7 @@ struct block_job {
     struct lease_rows latest;
     struct blocking_error read_error; /* of the last read */
     unsigned read_failures;           /* of reads: each moves us to the next endpoint */
-    char outcome[ROWS_TEXT_MAX + 1];  /* of the request that this stop has filed; empty: none */
-    const char *force;                /* why that stop needed force; NULL: it did not */
+    struct request_outcome outcome;   /* of the request that this stop has filed; OPEN: none */
 };
 
 static void job_deinit(struct block_job *job)
@@ -129,8 +129,8 @@ static int print_json(const struct block_job *job, bool done, int code)
                           has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                           "retired_by", row->retired ? row->retired_by : NULL);
 
-    if (job->force)
-        json_object_set_new(j, "forced_stop", json_string(job->force));
+    if (job->outcome.forced[0])
+        json_object_set_new(j, "forced_stop", json_string(job->outcome.forced));
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
@@ -238,15 +238,10 @@ static void read_outcome(struct block_job *job)
 
         if (!t && !job->latest.row.syncs) /* with file sync, require_files_known() reports the failure */
             session_require_reads(job->latest.db, "warning: it is unknown whether the stop needed force");
-        if (utf8_copy(job->outcome, sizeof job->outcome, table_text(t, 0, 0)) > 0 || !t || t->rows == 0)
+        job->outcome = request_outcome_decode(table_text(t, 0, 0));
+        if (job->outcome.standing != OUTCOME_OPEN || !t || t->rows == 0)
             break;
     } while (wait_again(&wait));
-    char *forced = strstr(job->outcome, ACTION_FORCED_TEXT);
-
-    if (forced) {
-        *forced = '\0';
-        job->force = forced + strlen(ACTION_FORCED_TEXT);
-    }
 }
 
 static int require_files_known(const struct block_job *job)
@@ -264,7 +259,7 @@ static int require_files_known(const struct block_job *job)
  */
 static int verify_files_stored(const struct block_job *job, bool was_held)
 {
-    char owner[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1];
+    char owner[LEASE_NAME_MAX + 1], why[ROWS_TEXT_MAX + 1];
 
     blocking_set_timeout(job->latest.db, READ_MAX_NS);
     _cleanup_(table_freep) struct table *t =
@@ -272,19 +267,16 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
 
     if (!t || t->rows == 0)
         return require_files_known(job);
-    strcpy(text, job->outcome);
-    if (!strstr(text, ACTION_UNSTORED_TEXT)) {
-        if (was_held || !table_cell(t, 0, 1))
-            return require_files_known(job);
-        utf8_copy(text, sizeof text, table_text(t, 0, 2));
-    }
-    const char *why = strstr(text, ACTION_UNSTORED_TEXT);
-
-    why = why ? why + strlen(ACTION_UNSTORED_TEXT) + strspn(why + strlen(ACTION_UNSTORED_TEXT), ".: ") : text;
+    if (job->outcome.cause == OUTCOME_CAUSE_UNSTORED)
+        strcpy(why, job->outcome.unstored);
+    else if (was_held || !table_cell(t, 0, 1))
+        return require_files_known(job);
+    else
+        utf8_copy(why, sizeof why, table_text(t, 0, 2));
     utf8_copy(owner, sizeof owner, table_text(t, 0, 0));
     return output_verb_fail(
         CLI_FAILED, "stop",
-        "the controller is stopped, but on %s " ACTION_UNSTORED_TEXT "%s%s\n"
+        "the controller is stopped, but on %s " OUTCOME_UNSTORED_TEXT "%s%s\n"
         "fix that, and run {files push} on %s. A start on another host would lack those changes",
         owner, why[0] ? ": " : "", why, owner);
 }
@@ -324,8 +316,8 @@ int verb_stop(const struct cli_options *o)
         r = verify_files_stored(&job, was_held);
     if (o->json)
         return print_json(&job, done, r);
-    if (job.force)
-        printf("the controller is stopped" ACTION_FORCED_TEXT "%s\n", job.force);
+    if (job.outcome.forced[0])
+        printf("the controller is stopped" OUTCOME_FORCED_TEXT "%s\n", job.outcome.forced);
     else if (done && r == CLI_OK)
         printf("the controller is stopped\n");
     else if (r == CLI_OK)

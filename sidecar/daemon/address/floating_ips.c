@@ -8,6 +8,7 @@
 #include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "optional/address/owned.h"
+#include "report/takeover.h"
 #include "util/advice.h"
 #include "util/hash.h"
 #include "util/log.h"
@@ -105,8 +106,7 @@ bool floating_ips_seek_kept(struct sidecar *sc, const char *target)
         const struct rows_member *m = other_member(sc, i);
 
         if (m && (target[0] ? strcmp(target, m->member.name) == 0
-                            : !rows_member_silent(m, sc->config->timing.ttl_ns / NS_PER_MS, &sc->lease.row) &&
-                                  (m->member.priority != 0 || m->member.epoch_seen < sc->lease.own.epoch)))
+                            : takeover_judge_peer(&sc->lease, m, OCCASION_STEP_DOWN, true) == TAKEOVER_READY))
             member_detail_list_addresses(&m->detail, theirs, sizeof theirs);
     }
     f->order.sought[0] = '\0';
@@ -203,7 +203,8 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
         const struct rows_member *m = client_member_info(sc->client, p->member.name);
 
-        if (m && lease_peer_alive(l, p) && rows_member_has_role(m, "follower") && m->member.priority != 0 &&
+        if (m && rows_member_has_role(m, "follower") &&
+            takeover_judge_peer(l, m, OCCASION_AT_ONCE, true) == TAKEOVER_READY &&
             (!best || ranks_before(&m->member, &best->member)) && !(m->differs & 1U << SETTING_ADDRESSES) &&
             uplink_is_better(sc->floating_ips.report.network.silent, m->detail.network.answered,
                              m->detail.network.silent))

@@ -9,6 +9,7 @@
 #include "database/facts/sightings.h"
 #include "database/link/endpoint.h"
 #include "database/link/worker.h"
+#include "database/sql/request_outcome.h"
 #include "database/sql/rows.h"
 #include "database/sql/table.h"
 #include "lease/core/lease.h"
@@ -181,7 +182,7 @@ void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
  * after @limit_ns. Returns BLOCKING_MALFORMED also if this node has not applied the request yet.
  */
 int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                          char *ret_outcome, struct blocking_error *ret_error);
+                          struct request_outcome *ret_outcome, struct blocking_error *ret_error);
 
 /* Who leads after a step-down or switchover. */
 struct blocking_successor {

@@ -48,11 +48,10 @@ int blocking_submit_request(struct blocking *db, const struct blocking_request_a
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
 }
 
-/* All refusals in sql/40_operator.sql have one error number, so only the text tells them apart. */
 bool blocking_request_found_no_holder(int result, const struct blocking_error *error)
 {
     return result == BLOCKING_FAILED && error->error == ER_SIGNAL_EXCEPTION &&
-           strstr(error->text, "nobody holds");
+           request_refusal_is_no_holder(error->text);
 }
 
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
@@ -89,7 +88,7 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
 }
 
 int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                          char *ret_outcome, struct blocking_error *ret_error)
+                          struct request_outcome *ret_outcome, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[512];
@@ -102,7 +101,7 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     if (table->rows != 1)
         return BLOCKING_MALFORMED;
     utf8_copy(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
-    utf8_copy(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
+    *ret_outcome = request_outcome_decode(table_text(table, 0, 1));
     return BLOCKING_OK;
 }
 

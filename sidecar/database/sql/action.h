@@ -86,11 +86,3 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
     "CASE WHEN r.action = 'step_down' AND r.why LIKE 'stop: %%' THEN 'stop' "                                \
     "WHEN r.why = CONCAT('" ACTION_FAILBACK_PREFIX "', r.target, '" ACTION_FAILBACK_SUFFIX "') "             \
     "THEN 'failback' ELSE 'operator' END"
-
-/* Phrases in the outcome of a handover request. */
-#define ACTION_JOB_REFUSAL      "refused: a job of a timer runs"
-#define ACTION_UNSTORED_TEXT    "files are not stored"
-#define ACTION_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
-
-/* If the controller had to be stopped by force, a request's outcome ends with this and a cause (R5.13). */
-#define ACTION_FORCED_TEXT ". It was stopped by force: "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "database/sql/rows.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define BLOCKS_START  (EFFECT_UNFIT | EFFECT_SPARES_ADOPTION)
@@ -131,6 +132,14 @@ const char *condition_sentence(const struct condition *c, char *buf, size_t size
     snprintf(buf, size, "%s%s%s", kinds[c->code].before ?: "", c->text, kinds[c->code].after ?: "");
     utf8_sanitise(buf); /* a character may have been cut */
     return buf;
+}
+
+const char *condition_claim_error(const char *sentence)
+{
+    const char *before = kinds[CONDITION_CANNOT_CLAIM].before;
+    const char *error = strstr(sentence + (starts_with(sentence, before) ? strlen(before) : 0), ": ");
+
+    return error ? error + strlen(": ") : "";
 }
 
 /* ---------------------------------------------------------------- the list */

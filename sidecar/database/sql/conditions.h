@@ -120,6 +120,12 @@ enum condition_code condition_code_of(const char *name);
 bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of @effects */
 const char *condition_sentence(const struct condition *condition, char *buf, size_t size);
 
+/*
+ * The database's error in the @sentence of CONDITION_CANNOT_CLAIM, as all releases publish it; empty: there
+ * is none. The text of that condition has the form "ENDPOINTS: ERROR".
+ */
+const char *condition_claim_error(const char *sentence);
+
 /* A code may have several entries. @remedy may be NULL. */
 void conditions_add(struct conditions *conditions, enum condition_code code, const char *text,
                     const char *remedy);

@@ -47,7 +47,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret)
     ret->hold = !table_equals(table, 0, HOLD, "0");
     ret->busy = !table_equals(table, 0, BUSY, "0");
     ret->other_drill = !table_equals(table, 0, OTHER_DRILL, "0");
-    utf8_copy(ret->outcome, sizeof ret->outcome, table_text(table, 0, OUTCOME));
+    ret->outcome = request_outcome_decode(table_text(table, 0, OUTCOME));
     utf8_copy(ret->sync_problem, sizeof ret->sync_problem, table_text(table, 0, SYNC_PROBLEM));
     return table_u64(table, 0, MOVES, &ret->moves) && table_u64(table, 0, RESTARTS, &ret->restarts) &&
            table_u64(table, 0, REQUEST_COUNT, &ret->requests) &&

@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 
+#include "database/sql/request_outcome.h"
 #include "database/sql/rows.h"
 
 /* SWITCHOVER takes lease, member, drill id. PROGRESS takes lease, drill id, last epoch, seconds. */
@@ -21,7 +22,7 @@ struct drill_facts {
     uint64_t restarts;                    /* restarts that are not this drill's, and failbacks */
     uint64_t requests;                    /* requests that this drill has filed */
     uint64_t request_epoch;               /* the epoch of this drill's last request; 0: none */
-    char outcome[ROWS_TEXT_MAX + 1];      /* that request's outcome; empty: it is open */
+    struct request_outcome outcome;       /* of that request */
     char sync_problem[ROWS_TEXT_MAX + 1]; /* the holder's problem with file sync; empty: none */
 };
 

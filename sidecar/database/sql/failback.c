@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "database/sql/request_outcome.h"
 #include "database/sql/statement.h"
 
 #define LAST_DAY "UTC_TIMESTAMP() - INTERVAL 1 DAY"
@@ -47,7 +48,7 @@
 
 #define FAILURES_SQL                                                                                         \
     "(SELECT COUNT(*) FROM galera_lease.request r WHERE lease = l.name AND asked_at > " LAST_DAY             \
-    " AND target = '%s' AND " ACTION_ORIGIN_SQL " = 'failback' AND outcome <> '" ACTION_JOB_REFUSAL          \
+    " AND target = '%s' AND " ACTION_ORIGIN_SQL " = 'failback' AND outcome <> '" OUTCOME_JOB_REFUSAL         \
     "' AND epoch >= (SELECT COALESCE(MAX(epoch), 0) "                                                        \
     "FROM galera_lease.event WHERE lease = '%s' AND at > " LAST_DAY " AND member = '%s' "                    \
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"

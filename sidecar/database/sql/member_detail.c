@@ -221,14 +221,23 @@ void member_detail_list_addresses(const struct member_detail *d, char *list, siz
     }
 }
 
+/* @list has the form of strbuf_append_item(). If it was cut, it may have had any address. */
+static bool may_list(const char *list, const char *address)
+{
+    WORDLIST_FOREACH (entry, list) {
+        entry.word[strcspn(entry.word, ",")] = '\0';
+        if (strcmp(entry.word, address) == 0 || strcmp(entry.word, "...") == 0)
+            return true;
+    }
+    return false;
+}
+
 bool member_detail_uses_address(const struct member_detail *d, const char *address)
 {
-    const char *withheld = d->withheld;
     char list[DETAIL_TEXT_SIZE] = "";
 
     member_detail_list_addresses(d, list, sizeof list);
-    return wordlist_has(list, address) && !strstr(withheld, "...") && !wordlist_has(withheld, address) &&
-           !wordlist_has(withheld, FORMAT(DETAIL_TEXT_SIZE, "%s,", address));
+    return wordlist_has(list, address) && !may_list(d->withheld, address);
 }
 
 unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b)

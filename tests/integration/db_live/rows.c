@@ -119,11 +119,12 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.outcome == LEASE_RESULT_OK && answers.last.request_count == 0);
-    char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    assert_int_equal(blocking_read_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
+    char claimed[ROWS_WORD_MAX + 1];
+    struct request_outcome outcome;
+    assert_int_equal(blocking_read_outcome(op, request, LEASE_NS_PER_S, claimed, &outcome, &error),
                      BLOCKING_OK);
     assert_string_equal(claimed, "n1");
-    assert_string_equal(outcome, "done");
+    assert_string_equal(outcome.text, "done");
     blocking_close(op);
     assert_int_equal(client_send_event(client, &acquired), 0);
     wait_answer(client, &answers);

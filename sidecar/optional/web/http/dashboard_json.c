@@ -6,6 +6,7 @@
 #include "optional/web/http/dashboard.h"
 #include "report/handover.h"
 #include "report/member_status.h"
+#include "report/takeover.h"
 #include "report/view_json.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -88,7 +89,7 @@ static json_t *member_json(const struct context *s, const struct rows_member *m)
     char page[REDIRECT_URL_MAX] = "";
     json_t *member = view_json_member(&s->member_context, m);
     const char *url = s->view->constants.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
-    bool can_take_over = member_status_can_take_over(&s->member_context, m, failover_ms(s));
+    bool can_take_over = takeover_judge_standby(&s->member_context, m, failover_ms(s)) == TAKEOVER_READY;
     bool ready = can_take_over && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
     if (redirect_format_url(url, m->address, m->http_port, page, sizeof page) < 0)
