@@ -5,9 +5,6 @@
 
 #include "config/running.h"
 #include "config/sandbox.h"
-#include "daemon/event_queue.h"
-#include "daemon/files/sync_child.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/fsio.h"
@@ -52,23 +49,15 @@ bool confinement_allows_config(const struct config *c)
  * Is a reload still running, or did it refuse the configuration file? The sidecar must not restart then,
  * because the next sidecar would start with that file.
  */
-static bool reload_is_unfinished(const struct sidecar *sc)
+static bool reload_is_unfinished(const struct context *ctx)
 {
-    return condition_holds(sc, CONDITION_CORRECTION) || condition_holds(sc, CONDITION_ENABLE) ||
-           fsio_is_locked(FSIO_PATH(sc->config->run_dir, RUN_RELOAD_LOCK));
+    return condition_holds(ctx, CONDITION_CORRECTION) || condition_holds(ctx, CONDITION_ENABLE) ||
+           fsio_is_locked(FSIO_PATH(ctx->config->run_dir, RUN_RELOAD_LOCK));
 }
 
-void confinement_restart_if_due(struct sidecar *sc)
+bool confinement_restart_is_due(const struct context *ctx, const struct sync_status *files, bool wanted)
 {
-    const struct sync_status *files = sync_child_status(&sc->sync);
-    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
-    bool idle = sc->lease.role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
+    bool idle = ctx->lease->role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
 
-    if (sc->exiting ||
-        !(files->needs_new_sandbox || (sc->wants_restart && idle && !reload_is_unfinished(sc))))
-        return;
-    log_info("sandbox", "The sidecar ends, so that systemd starts it with its new sandbox or times", NULL,
-             "lease=%s", sc->config->name);
-    sc->restarts = sc->exiting = true;
-    event_queue_push(&sc->events, &e);
+    return !ctx->exiting && (files->needs_new_sandbox || (wanted && idle && !reload_is_unfinished(ctx)));
 }

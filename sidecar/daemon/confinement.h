@@ -5,16 +5,16 @@
  */
 
 #include "config/config.h"
+#include "daemon/context.h"
+#include "report/view.h"
 
 /* Logs what does not fit the sandbox. False: the sidecar must not start. True outside of a sandbox. */
 bool confinement_allows_config(const struct config *config);
 
-struct sidecar;
-
 /*
- * Call once a second. Ends the sidecar if its unit has a new sandbox, because systemd applies that only at a
- * start. A follower ends at once, unless a reload is unfinished, or it owns the synced files, or has changes
- * to store. The holder of the lease ends only if it could not write the synced files before a start of the
- * controller.
+ * Must the sidecar end now, because its unit has a new sandbox? systemd applies that only at a start. If a
+ * reload has @wanted it, a follower ends at once, unless a reload is unfinished, or it owns the synced
+ * @files, or has changes to store. The holder of the lease ends only if it could not write those files before
+ * a start of the controller.
  */
-void confinement_restart_if_due(struct sidecar *sidecar);
+bool confinement_restart_is_due(const struct context *ctx, const struct sync_status *files, bool wanted);

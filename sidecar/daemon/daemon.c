@@ -16,25 +16,10 @@
 #include "controller/proc/priority.h"
 #include "controller/unit.h"
 #include "daemon/confinement.h"
-#include "daemon/controller/cgroups.h"
 #include "daemon/controller/crash_cleanup.h"
-#include "daemon/controller/escapes.h"
-#include "daemon/controller/guardian.h"
-#include "daemon/controller/packages.h"
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
-#include "daemon/files/sync_child.h"
-#include "daemon/history.h"
-#include "daemon/members.h"
-#include "daemon/reload.h"
 #include "daemon/sidecar.h"
-#include "daemon/status/fitness.h"
-#include "daemon/status/status.h"
-#include "daemon/status/warnings.h"
-#include "daemon/tracing.h"
-#include "daemon/web/http_child.h"
-#include "daemon/web/monitors.h"
-#include "daemon/web/notifications.h"
 #include "lease/state/adoption.h"
 #include "optional/files/local.h"
 #include "optional/files/protocol.h"
@@ -53,6 +38,8 @@
 #define FLUSH_UNCONNECTED_NS (200 * LEASE_NS_PER_MS) /* the same, while not connected */
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
+
+static char guardian_path[CONFIG_PATH_MAX + 32];
 
 /* Returns an empty record if file sync is off, or if the read fails. The sync worker reports that failure. */
 static struct sync_record load_sync_record(const struct config *c)
@@ -108,13 +95,13 @@ static void pin_helper(char *path, size_t size, int target_fd)
 /* Logs a missing helper. Without the guardian we cannot lead; without the launcher no hook can run. */
 static bool find_and_pin_helpers(struct sidecar *sc)
 {
-    const struct config *c = sc->config;
+    const struct config *c = sc->ctx.config;
     const char *libexec = config_libexec_dir(c);
-    const char *paths[] = {sc->guardian_path, sc->launcher_path};
+    const char *paths[] = {guardian_path, sc->ctx.launcher_path};
     bool found = true;
 
-    snprintf(sc->guardian_path, sizeof sc->guardian_path, "%s/galera-lease-guardian", libexec);
-    snprintf(sc->launcher_path, sizeof sc->launcher_path, "%s/galera-lease-launch", libexec);
+    snprintf(guardian_path, sizeof guardian_path, "%s/galera-lease-guardian", libexec);
+    snprintf(sc->ctx.launcher_path, sizeof sc->ctx.launcher_path, "%s/galera-lease-launch", libexec);
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         if (access(paths[i], X_OK) == 0)
             continue;
@@ -124,8 +111,8 @@ static bool find_and_pin_helpers(struct sidecar *sc)
         found = false;
     }
     if (found) {
-        pin_helper(sc->guardian_path, sizeof sc->guardian_path, GUARDIAN_PROGRAM_FD);
-        pin_helper(sc->launcher_path, sizeof sc->launcher_path, LAUNCHER_PROGRAM_FD);
+        pin_helper(guardian_path, sizeof guardian_path, GUARDIAN_PROGRAM_FD);
+        pin_helper(sc->ctx.launcher_path, sizeof sc->ctx.launcher_path, LAUNCHER_PROGRAM_FD);
     }
     return found;
 }
@@ -152,7 +139,7 @@ static int write_incarnation(const struct sidecar *sc, const char *path)
 
     if (r < 0)
         return r;
-    memcpy(text + BOOT_ID_LENGTH, sc->incarnation.bytes, LEASE_NONCE_SIZE);
+    memcpy(text + BOOT_ID_LENGTH, sc->lease.config.incarnation.bytes, LEASE_NONCE_SIZE);
     return fsio_replace(path, text, INCARNATION_SIZE, 0600, false);
 }
 
@@ -163,7 +150,7 @@ static int write_incarnation(const struct sidecar *sc, const char *path)
  */
 static void swap_incarnation(const struct sidecar *sc, struct lease_saved_state *saved)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, RUN_INCARNATION);
+    const char *path = FSIO_PATH(sc->ctx.config->run_dir, RUN_INCARNATION);
     char boot[CLOCKS_BOOT_ID_SIZE];
     char previous[INCARNATION_SIZE + 1];
     size_t length = 0;
@@ -177,7 +164,7 @@ static void swap_incarnation(const struct sidecar *sc, struct lease_saved_state 
         log_warning(
             "identity",
             "Cannot save this sidecar's identity. The next one waits before it takes the member's name",
-            "Check run_dir", "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-r));
+            "Check run_dir", "lease=%s path=%s error=\"%s\"", sc->ctx.config->name, path, strerror(-r));
 }
 
 static void take_adoption_request(const struct config *c, struct lease_saved_state *saved)
@@ -192,13 +179,14 @@ static void take_adoption_request(const struct config *c, struct lease_saved_sta
 /* Takes the lock, loads what the previous sidecar left, and creates the loop. Returns 0 or an exit code. */
 static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 {
-    const struct config *c = sc->config;
+    const struct config *c = sc->ctx.config;
     uint64_t predecessor = 0;
+    int lock_fd = -1;
 
     if (!find_and_pin_helpers(sc) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
-    int r = directories_acquire(c, &sc->lock_fd, &predecessor);
+    int r = directories_acquire(c, &lock_fd, &predecessor);
 
     if (r != 0)
         return r;
@@ -210,19 +198,19 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
     swap_incarnation(sc, saved);
     take_adoption_request(c, saved);
     freezer_end(c->run_dir); /* R23: the last sidecar may have died while the controller was frozen */
-    cgroups_init(&sc->cgroups, c);
+    cgroups_init(&sc->ctx.cgroups, c);
     if (!saved->fencing)
-        cgroups_take_over(&sc->cgroups);
-    saved->mid_promote = crash_cleanup_kill_promote(sc);
-    escapes_init(sc, saved);
+        cgroups_take_over(&sc->ctx.cgroups);
+    saved->mid_promote = crash_cleanup_kill_promote(&sc->ctx);
+    escapes_init(&sc->escapes, saved);
     saved->unrecorded = config_driver(c)->needs_drop_ins && !unit_has_record(c->run_dir);
     const struct sync_record record = load_sync_record(c);
 
     protocol_amend_saved_state(&record, saved);
-    r = guardian_init(sc, predecessor);
+    r = guardian_init(&sc->guardian, guardian_path, lock_fd, predecessor);
     if (r != 0)
         return r;
-    r = loop_new(&sc->loop);
+    r = loop_new(&sc->ctx.loop);
     return r < 0 ? directories_log_start_error(c, "-", "no event loop", r) : 0;
 }
 
@@ -234,26 +222,26 @@ static void flush_writes(struct sidecar *sc)
 {
     uint64_t started = clocks_boot_ns(), retried = 0;
 
-    while (!client_queue_is_empty(sc->client)) {
+    while (!client_queue_is_empty(sc->ctx.client)) {
         uint64_t now = clocks_boot_ns();
-        bool patient = history_is_of_handover(&sc->history) && client_unstored_count(sc->client) > 0;
+        bool patient = history_is_of_handover(&sc->history) && client_unstored_count(sc->ctx.client) > 0;
 
         if (!patient &&
-            now - started >= (client_connected(sc->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
+            now - started >= (client_connected(sc->ctx.client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
-            client_retry_now(sc->client);
+            client_retry_now(sc->ctx.client);
             retried = now;
         }
-        poll(&(struct pollfd){.fd = client_fd(sc->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
-        client_dispatch(sc->client);
+        poll(&(struct pollfd){.fd = client_fd(sc->ctx.client), .events = POLLIN}, 1, FLUSH_POLL_MS);
+        client_dispatch(sc->ctx.client);
     }
-    if (client_unstored_count(sc->client) > 0)
+    if (client_unstored_count(sc->ctx.client) > 0)
         log_warning("history",
                     "The sidecar ends before the database has stored all history entries, alarms and "
                     "outcomes of requests. The lease is not affected",
-                    "Read them in the log above", "lease=%s dropped=%zu", sc->config->name,
-                    client_unstored_count(sc->client));
+                    "Read them in the log above", "lease=%s dropped=%zu", sc->ctx.config->name,
+                    client_unstored_count(sc->ctx.client));
 }
 
 /* Waits briefly for running statements. The server logs a warning if we disconnect during one. */
@@ -261,7 +249,7 @@ static void await_answers(struct sidecar *sc)
 {
     uint64_t until_ns = clocks_boot_ns() + FLUSH_UNCONNECTED_NS;
 
-    while (client_awaits_answer(sc->client) && clocks_boot_ns() < until_ns)
+    while (client_awaits_answer(sc->ctx.client) && clocks_boot_ns() < until_ns)
         poll(NULL, 0, 1);
 }
 
@@ -274,21 +262,21 @@ static void clean_up_sidecar(struct sidecar *sc)
      */
     if (!sc->lease.controller.stopped && !sc->lease.stop.required)
         guardian_kill(&sc->guardian);
-    members_send_heartbeat(sc);
-    status_write(sc);
+    heartbeats_send(&sc->heartbeats);
+    status_write(&sc->status);
     notifications_end(&sc->notifications);
     monitors_end(&sc->monitors);
     fitness_end(&sc->fitness);
     packages_end(&sc->packages);
-    http_child_end(sc);
-    sync_child_end(sc);
+    http_child_end(&sc->http_child);
+    sync_child_end(&sc->sync);
     flush_writes(sc);
     tracing_end(&sc->tracing);
     saver_free(sc->saver);
     await_answers(sc);
-    client_free(sc->client);
-    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", sc->config->name,
-             sc->config->member);
+    client_free(sc->ctx.client);
+    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", sc->ctx.config->name,
+             sc->ctx.config->member);
 }
 
 static void init_log(const struct config *c)
@@ -319,24 +307,23 @@ int daemon_run(struct config *c, const char *trace)
      * Otherwise glibc raises it, and calloc() writes zeros to all those pages.
      */
     mallopt(M_MMAP_THRESHOLD, 128 * 1024);
-    pthread_mutex_init(&sc->config_lock, NULL);
-    sc->config = c;
-    sc->lock_fd = -1;
-    if (getrandom(sc->incarnation.bytes, sizeof sc->incarnation.bytes, 0) !=
-        (ssize_t)sizeof sc->incarnation.bytes)
-        return directories_log_start_error(c, "-", "no random numbers", -errno);
-    clocks_mix_into_random(clocks_boot_ns(), sc->incarnation.bytes);
+    pthread_mutex_init(&sc->ctx.config_lock, NULL);
+    sc->ctx.config = c;
+    wiring_connect(sc);
     fill_lease_config(c, &lease_config);
-    lease_config.incarnation = sc->incarnation;
+    if (getrandom(lease_config.incarnation.bytes, sizeof lease_config.incarnation.bytes, 0) !=
+        (ssize_t)sizeof lease_config.incarnation.bytes)
+        return directories_log_start_error(c, "-", "no random numbers", -errno);
+    clocks_mix_into_random(clocks_boot_ns(), lease_config.incarnation.bytes);
     lease_init(&sc->lease, &lease_config);
-    clocks_init(&sc->clocks);
+    clocks_init(&sc->ctx.clocks);
     int r = prepare_sidecar(sc, &saved);
 
     if (r != 0)
         return r;
-    if (tracing_start(sc, trace) < 0)
+    if (tracing_start(&sc->tracing, trace) < 0)
         return EXIT_RUN_CONFIG;
-    r = reload_start(sc, c);
+    r = reload_start(&sc->reload, c);
     if (r >= 0)
         r = sidecar_start(sc, &saved);
     if (r < 0) {
@@ -345,11 +332,11 @@ int daemon_run(struct config *c, const char *trace)
                   strerror(-r));
         return r == -EINVAL ? EXIT_RUN_CONFIG : EXIT_RUN_FAILED;
     }
-    r = loop_run(sc->loop);
+    r = loop_run(sc->ctx.loop);
     clean_up_sidecar(sc);
     if (sc->lease.name.state == LEASE_NAME_DUPLICATE)
         return EXIT_RUN_DUPLICATE;
     if (sc->schema_foreign)
         return EXIT_RUN_CONFIG;
-    return r < 0 || sc->restarts || !sc->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
+    return r < 0 || shutdown_restarts(&sc->shutdown) || !sc->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
 }

@@ -14,7 +14,7 @@
 
 #include "controller/controller_log.h"
 #include "controller/proc/pidref.h"
-#include "daemon/daemon.h"
+#include "daemon/exit_codes.h"
 #include "lease/state/state.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"

@@ -3,12 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/event_queue.h"
-#include "daemon/sidecar.h"
-
-void endpoints_fill_config(const struct sidecar *sc, const struct config *c, struct client_config *ret)
+void endpoints_fill_config(const struct context *ctx, const struct config *c, struct client_config *ret)
 {
-    *ret = (struct client_config){.incarnation = sc->incarnation,
+    *ret = (struct client_config){.incarnation = ctx->lease->config.incarnation,
                                   .endpoint_count = c->endpoint_count,
                                   .standalone = c->standalone,
                                   .experimental_pxc = c->experimental_pxc,
@@ -35,31 +32,31 @@ void endpoints_fill_config(const struct sidecar *sc, const struct config *c, str
  * A reload must keep one of the current endpoints. Otherwise a typo could cost the lease, or move the sidecar
  * to another cluster.
  */
-const char *endpoints_why_fixed(const struct sidecar *sc, const struct config *loaded)
+const char *endpoints_why_fixed(const struct context *ctx, const struct config *loaded)
 {
-    const struct config *c = sc->config;
+    const struct config *c = ctx->config;
     struct client_config wanted;
 
     if (c->standalone != loaded->standalone || strcmp(c->user, loaded->user) != 0 ||
         strcmp(c->password_file, loaded->password_file) != 0)
         return "standalone, user or password_file has changed, too";
-    endpoints_fill_config(sc, loaded, &wanted);
+    endpoints_fill_config(ctx, loaded, &wanted);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (client_find_endpoint(sc->client, i, &wanted) != CLIENT_ENDPOINT_GONE)
+        if (client_find_endpoint(ctx->client, i, &wanted) != CLIENT_ENDPOINT_GONE)
             return NULL;
     return "a reload must keep one endpoint, with its TLS options";
 }
 
-void endpoints_reload(struct sidecar *sc)
+void endpoints_reload(struct context *ctx)
 {
-    const struct config *c = sc->config;
+    const struct config *c = ctx->config;
     struct lease_event e = {.type = LEASE_EVENT_ENDPOINTS,
                             .endpoints = {.count = c->standalone ? 0 : (uint32_t)c->endpoint_count}};
     struct client_config wanted;
 
-    endpoints_fill_config(sc, c, &wanted);
+    endpoints_fill_config(ctx, c, &wanted);
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
-        size_t index = client_find_endpoint(sc->client, i, &wanted);
+        size_t index = client_find_endpoint(ctx->client, i, &wanted);
 
         if (index == CLIENT_ENDPOINT_GONE)
             continue;
@@ -67,6 +64,6 @@ void endpoints_reload(struct sidecar *sc)
         e.endpoints.indexes |= (uint64_t)index << i * LEASE_INDEX_BITS;
     }
     /* The core must learn the new indexes before it gets an answer that uses one. */
-    event_queue_push(&sc->events, &e);
-    client_set_endpoints(sc->client, &wanted);
+    event_queue_push(&ctx->events, &e);
+    client_set_endpoints(ctx->client, &wanted);
 }

@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "daemon/sidecar.h"
-#include "daemon/status/lease_facts.h"
 #include "daemon/web/http_child.h"
 #include "database/link/answer.h"
 #include "util/format.h"
@@ -14,25 +12,25 @@
 #define PRUNE_TICKS 600 /* seconds between the leader's deletions of old history, done in small parts */
 #define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* writes wait at most this; a quick handover takes less */
 
-void history_add(struct sidecar *sc, struct statement_event *event)
+void history_add(struct history *h, struct statement_event *event)
 {
-    event->number = ++sc->history.last_number;
+    event->number = ++h->last_number;
     if (!event->what)
         return;
     if (event->alarm)
-        lease_facts_expect_alarm(&sc->facts);
+        h->alarm_count++;
     if (!event->member)
-        dashboard_post_event(http_child_buffer(&sc->http_child), &sc->history.recent, event);
-    if (client_send_event(sc->client, event) == -ENOBUFS)
+        dashboard_post_event(http_child_buffer(h->uses.http_child), &h->recent, event);
+    if (client_send_event(h->ctx->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
-                    NULL, "lease=%s what=\"%s\"", sc->config->name, event->what);
+                    NULL, "lease=%s what=\"%s\"", h->ctx->config->name, event->what);
 }
 
 static void end_deferral(void *userdata)
 {
-    struct sidecar *sc = userdata;
+    struct history *h = userdata;
 
-    client_defer_background(sc->client, false);
+    client_defer_background(h->ctx->client, false);
 }
 
 /*
@@ -48,16 +46,16 @@ static bool is_step_of_handover(const struct lease *l, const struct lease_comman
            c->note.reason == LEASE_REASON_FREE && l->claim.previous[0];
 }
 
-void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c)
+void history_defer_in_handover(struct history *h, const struct lease_command *c)
 {
     if (c->note.note == LEASE_NOTE_RELEASED)
-        sc->history.patient_until_ns = clocks_boot_ns() + sc->config->timing.ttl_ns;
-    if (is_step_of_handover(&sc->lease, c)) {
-        client_defer_background(sc->client, true);
-        loop_set_timer(sc->loop, TIMER_HANDOVER, DEFERRAL_NS, end_deferral, sc);
+        h->patient_until_ns = clocks_boot_ns() + h->ctx->config->timing.ttl_ns;
+    if (is_step_of_handover(h->ctx->lease, c)) {
+        client_defer_background(h->ctx->client, true);
+        loop_set_timer(h->ctx->loop, TIMER_HANDOVER, DEFERRAL_NS, end_deferral, h);
     } else if (c->note.role == LEASE_LEADER ||
                (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_FOLLOWER)) {
-        end_deferral(sc);
+        end_deferral(h);
     }
 }
 
@@ -66,12 +64,12 @@ bool history_is_of_handover(const struct history *h)
     return clocks_boot_ns() < h->patient_until_ns;
 }
 
-void history_observe_leader(struct sidecar *sc)
+void history_observe_leader(struct history *h)
 {
-    const struct lease *l = &sc->lease;
-    struct last_leader *last = &sc->history.last_leader;
+    const struct lease *l = h->ctx->lease;
+    struct last_leader *last = &h->last_leader;
     size_t count;
-    const struct rows_member *members = client_members(sc->client, &count);
+    const struct rows_member *members = client_members(h->ctx->client, &count);
 
     for (const struct rows_member *m = members; m < members + count; m++) {
         if (!rows_member_has_role(m, "leader") || m->member.epoch_seen < last->epoch)
@@ -80,7 +78,7 @@ void history_observe_leader(struct sidecar *sc)
             .epoch = m->member.epoch_seen,
             .read_ns = clocks_boot_ns(),
             .age_ms = m->seen_ms,
-            .silent = rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
+            .silent = rows_member_silent(m, h->ctx->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
         strcpy(last->name, m->member.name);
         /*
          * No heartbeat arrives in a write stall. The leader then pulses (R15), so count that as a sign of
@@ -104,41 +102,41 @@ uint64_t history_last_leader_ms(const struct history *history)
  * The last leader was lost if its lease expired. It was also lost if its heartbeats have stopped and its
  * lease was free: an operator has then released the lease, or the leader's host did so after a reboot (R7.6).
  */
-void history_add_lost_leader(struct sidecar *sc, enum lease_reason acquired_for)
+void history_add_lost_leader(struct history *h, enum lease_reason acquired_for)
 {
-    const struct last_leader *last = &sc->history.last_leader;
+    const struct last_leader *last = &h->last_leader;
     bool lost = acquired_for == LEASE_REASON_EXPIRED || (acquired_for == LEASE_REASON_FREE && last->silent);
-    struct statement_event event = {
-        .at_ms = history_last_leader_ms(&sc->history),
-        .epoch = last->epoch,
-        .member = last->name,
-        .what = "last-seen",
-        .reason =
-            FORMAT(ROWS_TEXT_MAX, "its last sign of life as the leader, as seen by %s", sc->config->member)};
+    struct statement_event event = {.at_ms = history_last_leader_ms(h),
+                                    .epoch = last->epoch,
+                                    .member = last->name,
+                                    .what = "last-seen",
+                                    .reason = FORMAT(ROWS_TEXT_MAX,
+                                                     "its last sign of life as the leader, as seen by %s",
+                                                     h->ctx->config->member)};
 
-    if (!lost || last->epoch == sc->history.lost_epoch)
+    if (!lost || last->epoch == h->lost_epoch)
         return;
-    sc->history.lost_epoch = last->epoch;
-    history_add(sc, &event);
+    h->lost_epoch = last->epoch;
+    history_add(h, &event);
 }
 
-void history_log_if_refused(struct sidecar *sc, const struct client_answer *a)
+void history_log_if_refused(struct history *h, const struct client_answer *a)
 {
     if (a->outcome == LEASE_RESULT_REFUSED || a->error == ER_LOCK_DEADLOCK)
         log_warning("history",
                     "The database refused a history entry or the outcome of a request. It may be missing",
-                    NULL, "lease=%s endpoint=%s error=%u text=%s", sc->config->name,
+                    NULL, "lease=%s endpoint=%s error=%u text=%s", h->ctx->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
 }
 
-void history_prune_if_due(struct sidecar *sc)
+void history_prune_if_due(struct history *h)
 {
-    if (sc->lease.role == LEASE_LEADER && sc->history.prune_ticks++ % PRUNE_TICKS == 0)
-        client_prune_events(sc->client, (uint32_t)sc->config->history_days);
+    if (h->ctx->lease->role == LEASE_LEADER && h->prune_ticks++ % PRUNE_TICKS == 0)
+        client_prune_events(h->ctx->client, (uint32_t)h->ctx->config->history_days);
 }
 
-void history_continue_pruning(struct sidecar *sc, const struct client_answer *a)
+void history_continue_pruning(struct history *h, const struct client_answer *a)
 {
     if (a->outcome == LEASE_RESULT_OK) /* more old events may be left: continue at the next tick */
-        sc->history.prune_ticks = 0;
+        h->prune_ticks = 0;
 }

@@ -2,9 +2,8 @@
 /* The history in the database: adds events, and removes old ones. */
 #include <stdint.h>
 
+#include "daemon/context.h"
 #include "optional/web/http/dashboard.h"
-
-struct sidecar;
 
 /* The newest leader that the member table has shown. */
 struct last_leader {
@@ -15,7 +14,13 @@ struct last_leader {
 };
 
 struct history {
+    struct context *ctx;
+    struct {
+        const struct http_child *http_child;
+    } uses;
+
     uint64_t last_number; /* the number of the last event */
+    uint64_t alarm_count; /* how many of the events were alarms */
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
     struct last_leader last_leader;
@@ -23,22 +28,22 @@ struct history {
     uint64_t patient_until_ns; /* see history_is_of_handover() */
 };
 
-void history_add(struct sidecar *sidecar, struct statement_event *event); /* sets event->number */
+void history_add(struct history *history, struct statement_event *event); /* sets event->number */
 
 /*
  * A leader that was lost cannot write that into the history. So each member remembers when it last saw the
  * leader, and the member that takes over adds a "last-seen" event.
  */
-void history_observe_leader(struct sidecar *sidecar); /* after each read of the members */
-void history_add_lost_leader(struct sidecar *sidecar, enum lease_reason acquired_for);
+void history_observe_leader(struct history *history); /* after each read of the members */
+void history_add_lost_leader(struct history *history, enum lease_reason acquired_for);
 
 /* The wall time of that leader's last sign of life; 0: this sidecar has seen no leader. */
 uint64_t history_last_leader_ms(const struct history *history);
 
-void history_log_if_refused(struct sidecar *sidecar, const struct client_answer *answer);
+void history_log_if_refused(struct history *history, const struct client_answer *answer);
 /* On the leader, deletes old events from time to time. Call once a second. */
-void history_prune_if_due(struct sidecar *sidecar);
-void history_continue_pruning(struct sidecar *sidecar, const struct client_answer *answer);
+void history_prune_if_due(struct history *history);
+void history_continue_pruning(struct history *history, const struct client_answer *answer);
 
 /*
  * Call for each note of the core. Delays history events and heartbeats briefly during a handover. A handover
@@ -46,10 +51,15 @@ void history_continue_pruning(struct sidecar *sidecar, const struct client_answe
  * the successor's claim, and its reads. The event for the beginning of the stop is not delayed: readers must
  * see it before they see the next leader.
  */
-void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c);
+void history_defer_in_handover(struct history *h, const struct lease_command *c);
 
 /*
  * Has this member released the lease within the last ttl? An ending sidecar then waits for its last events,
  * because only they say why the leader changed, and whether the files were complete.
  */
 bool history_is_of_handover(const struct history *history);
+
+static inline uint64_t history_alarm_count(const struct history *history)
+{
+    return history->alarm_count;
+}

@@ -7,24 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/controller/copy_watch.h"
-#include "daemon/controller/crashes.h"
-#include "daemon/controller/escapes.h"
-#include "daemon/controller/guardian.h"
-#include "daemon/controller/hooks.h"
-#include "daemon/controller/late_fence.h"
 #include "daemon/controller/once.h"
-#include "daemon/controller/starts.h"
-#include "daemon/controller/stops.h"
-#include "daemon/controller/timers.h"
-#include "daemon/files/sync_child.h"
-#include "daemon/history.h"
-#include "daemon/members.h"
-#include "daemon/requests.h"
-#include "daemon/sidecar.h"
-#include "daemon/status/stall_status.h"
-#include "daemon/status/status.h"
-#include "daemon/web/notifications.h"
 #include "database/facts/reason.h"
 #include "util/advice.h"
 #include "util/clocks.h"
@@ -96,8 +79,8 @@ static bool is_alarm(const struct lease_command *c)
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
 static void get_host_names(const struct sidecar *sc, char *own_host, size_t size, const char **ret_other_host)
 {
-    if (sc->config->address[0])
-        snprintf(own_host, size, "%s", sc->config->address);
+    if (sc->ctx.config->address[0])
+        snprintf(own_host, size, "%s", sc->ctx.config->address);
     else if (gethostname(own_host, size) < 0)
         snprintf(own_host, size, "this host");
     *ret_other_host = members_duplicate_address(&sc->members)[0]
@@ -125,7 +108,7 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
                  requests_current(&sc->requests)->reason[0] ? ": " : "",
                  requests_current(&sc->requests)->reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
-        char own_host[sizeof sc->config->address];
+        char own_host[sizeof sc->ctx.config->address];
         const char *other_host;
 
         get_host_names(sc, own_host, sizeof own_host, &other_host);
@@ -133,7 +116,7 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
     } else if (c->note.note == LEASE_NOTE_ROGUE && escapes_describe_rogue(&sc->escapes)[0]) {
         snprintf(buf, size, "%s: %s", lease_reason_name(reason), escapes_describe_rogue(&sc->escapes));
     } else if (c->note.note == LEASE_NOTE_STALLED) {
-        snprintf(buf, size, "writes are stalled; %s keeps %s", sc->config->member,
+        snprintf(buf, size, "writes are stalled; %s keeps %s", sc->ctx.config->member,
                  sc->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
     } else if (c->note.note == LEASE_NOTE_STALL_ENDED || c->note.note == LEASE_NOTE_STALL_TIMEOUT) {
         snprintf(buf, size, "after %" PRIu64 " s",
@@ -146,7 +129,7 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
 
 static void log_duplicate(const struct sidecar *sc)
 {
-    char own_host[sizeof sc->config->address];
+    char own_host[sizeof sc->ctx.config->address];
     const char *other_host;
 
     get_host_names(sc, own_host, sizeof own_host, &other_host);
@@ -155,7 +138,7 @@ static void log_duplicate(const struct sidecar *sc)
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
-              sc->config->name, sc->config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
+              sc->ctx.config->name, sc->ctx.config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
 }
 
 /* Is this member stopping its controller without a request to do so? */
@@ -175,8 +158,8 @@ static void log_role(const struct sidecar *sc, const struct lease_command *c)
     log_emit(unplanned ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
              unplanned ? "This member must stop its controller" : "The role changed",
              unplanned ? advise("Run {check}. galera-lease-sql(7) explains the reasons") : NULL,
-             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, sc->config->name,
-             sc->config->member, lease_role_name(c->note.from), lease_role_name(c->note.role),
+             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, sc->ctx.config->name,
+             sc->ctx.config->member, lease_role_name(c->note.from), lease_role_name(c->note.role),
              lease_reason_name(c->note.reason), c->note.epoch);
 }
 
@@ -195,19 +178,20 @@ static void log_note(const struct sidecar *sc, const struct lease_command *c)
     else if (c->note.note == LEASE_NOTE_ROGUE && escapes_copy_keeps_running(&sc->escapes))
         log_error("rogue", "A copy of the controller runs here outside the lease. Two may act until it ends",
                   "Stop it, and find what has started it: logrotate, cron, a person",
-                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", sc->config->name,
-                  sc->config->member, c->note.epoch, LOG_QUOTE(escapes_describe_rogue(&sc->escapes)));
+                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", sc->ctx.config->name,
+                  sc->ctx.config->member, c->note.epoch, LOG_QUOTE(escapes_describe_rogue(&sc->escapes)));
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",
                     "The running controller is not taken over. It is stopped, and the leader starts it",
                     advise("{list} shows who leads"),
-                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", sc->config->name,
-                    sc->config->member, lease_reason_name(c->note.reason), c->note.epoch,
+                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", sc->ctx.config->name,
+                    sc->ctx.config->member, lease_reason_name(c->note.reason), c->note.epoch,
                     lease_adoption_refusal(&sc->lease));
     else
         log_emit(text.level, lease_note_name(c->note.note), text.msg ? text.msg : "",
                  text.hint ? advise(text.hint) : NULL, "lease=%s member=%s reason=%s epoch=%" PRIu64,
-                 sc->config->name, sc->config->member, lease_reason_name(c->note.reason), c->note.epoch);
+                 sc->ctx.config->name, sc->ctx.config->member, lease_reason_name(c->note.reason),
+                 c->note.epoch);
 }
 
 void notes_apply(struct sidecar *sc, const struct lease_command *c)
@@ -220,16 +204,16 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
                                     .reason = reason,
                                     .alarm = is_alarm(c)};
 
-    history_defer_in_handover(sc, c);
-    crashes_detect_and_report(sc, c, event.at_ms);
-    stops_apply_note(sc, c);
-    starts_apply_note(sc, c);
-    timers_apply_note(sc, c);
-    once_apply_note(sc, c);
+    history_defer_in_handover(&sc->history, c);
+    crashes_detect_and_report(&sc->crashes, c, event.at_ms);
+    stops_apply_note(&sc->stops, c, hooks_bad_check_code(&sc->hooks));
+    starts_apply_note(&sc->starts, c, hooks_overdue_run(&sc->hooks), requests_current(&sc->requests)->origin);
+    timers_apply_note(&sc->timers, c);
+    once_apply_note(&sc->ctx, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
-        copy_watch_note_alarm(sc, escapes_describe_rogue(&sc->escapes));
-    counters_count_note(&sc->counters, c->note.note, c->note.role, event.alarm);
+        copy_watch_note_alarm(&sc->copy_watch, escapes_describe_rogue(&sc->escapes));
+    counters_count_note(&sc->ctx.counters, c->note.note, c->note.role, event.alarm);
     format_reason(sc, c, reason, sizeof reason);
     if (is_requested(sc, c->note.reason))
         event.request_origin = action_origin_names[requests_current(&sc->requests)->origin];
@@ -237,20 +221,20 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
         event.last_push = sync_child_last_push(&sc->sync) ?: "unknown";
     /* Use the role change, not the note "acquired": that note is missing if the claim's answer was lost. */
     if (role && c->note.role == LEASE_PROMOTING)
-        history_add_lost_leader(sc, c->note.reason);
+        history_add_lost_leader(&sc->history, c->note.reason);
     if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
-        late_fence_note_takeover(sc);
-    history_add(sc, &event);
-    notifications_queue_note(sc, c, &event);
+        late_fence_note_takeover(&sc->late_fence);
+    history_add(&sc->history, &event);
+    notifications_queue_note(&sc->notifications, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
     if (role || startup)
-        members_send_heartbeat(sc);
+        heartbeats_send(&sc->heartbeats);
     if (role || startup || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
-        status_write(sc); /* before the request is answered: its sender reads the status next */
-    requests_apply_note(sc, c);
+        status_write(&sc->status); /* before the request is answered: its sender reads the status next */
+    requests_apply_note(&sc->requests, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
-        guardian_set_stop_confirmed(sc);
+        guardian_set_stop_confirmed(&sc->guardian);
 }
 
 void notes_raise_rogue_if_due(struct sidecar *sc)
@@ -276,5 +260,5 @@ void notes_log_exit(const struct sidecar *sc)
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
                   "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXIT_CODES_TEXT "\"",
-                  sc->config->name, sc->config->check, hooks_bad_check_code(&sc->hooks));
+                  sc->ctx.config->name, sc->ctx.config->check, hooks_bad_check_code(&sc->hooks));
 }

@@ -1,10 +1,6 @@
 #pragma once
 /* Passes the core's notes on: to the log, the history, the metrics and the notifications. */
-#include <stdint.h>
-
-#include "lease/core/lease.h"
-
-struct sidecar;
+#include "daemon/wiring.h"
 
 void notes_apply(struct sidecar *sidecar, const struct lease_command *command);
 

@@ -13,13 +13,15 @@
 #include "config/refusal.h"
 #include "config/sandbox.h"
 #include "daemon/address/floating_ips.h"
+#include "daemon/controller/hooks.h"
 #include "daemon/endpoints.h"
-#include "daemon/event_queue.h"
 #include "daemon/files/sync_child.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/own_address.h"
 #include "daemon/status/warnings.h"
+#include "daemon/web/http_child.h"
+#include "daemon/web/monitors.h"
+#include "daemon/web/notifications.h"
 #include "database/link/backoff.h"
 #include "optional/web/http/client.h"
 #include "util/advice.h"
@@ -52,23 +54,6 @@ enum obstacle {
 struct why_fixed {
     enum obstacle obstacle;
     const char *text; /* the reason, for the log; NULL: no obstacle, or the option is never reloadable */
-};
-
-struct reload {
-    struct sidecar *sidecar;
-    struct config *config; /* the active configuration */
-    int fd;
-    char real_path[PATH_MAX]; /* of the configuration file; the reading thread changes it */
-    bool has_curl;
-    bool reading, pending; /* pending: SIGHUP arrived during the read */
-
-    /* owned by the thread while it reads */
-    struct config loaded;
-    struct config_errors errors;
-    struct problem address_problem; /* of the floating IPs in `loaded` */
-    struct config_refusal refusal;
-
-    struct view_reload status;
 };
 
 /* ---------------------------------------------------------------- in its own thread */
@@ -145,7 +130,7 @@ static void apply_option(struct reload *r, size_t i)
         r->config->needs_no_node = r->loaded.needs_no_node;
     if (option_value(r->config, o) == r->config->address) {
         strcpy(r->config->address_network, r->loaded.address_network);
-        own_address_reset(&r->sidecar->own_address, r->config);
+        own_address_reset(r->uses.own_address, r->config);
     }
 }
 
@@ -182,8 +167,6 @@ static void log_warnings(const struct reload *r)
 
 static struct why_fixed why_fixed(const struct reload *r, const struct option_row *o)
 {
-    const struct sidecar *sc = r->sidecar;
-
     if (!(o->flags & OPTION_RELOADABLE))
         return (struct why_fixed){OBSTACLE_RESTART, NULL};
     if ((o->flags & OPTION_SETUP) && r->refusal.options[0])
@@ -191,22 +174,22 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     if (strcmp(o->name, "extra_hooks") == 0 && getenv(SANDBOX_VARIABLE))
         return (struct why_fixed){OBSTACLE_SANDBOX,
                                   advise("it does not fit the sandbox: run {enable} first")};
-    if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] && !sc->lease.controller.stopped &&
-        sc->lease.stop.phase != LEASE_STOP_FENCE)
+    if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] &&
+        !r->ctx->lease->controller.stopped && r->ctx->lease->stop.phase != LEASE_STOP_FENCE)
         return (struct why_fixed){OBSTACLE_RESTART, "the old hooks must first undo what they have set up"};
-    if (o->type == OPTION_ADDRESSES && sc->lease.holding && r->address_problem.text[0])
+    if (o->type == OPTION_ADDRESSES && r->ctx->lease->holding && r->address_problem.text[0])
         return (struct why_fixed){OBSTACLE_ADDRESS, r->address_problem.text};
     if (o->type == OPTION_ADDRESSES && !config_ttl_fits_floating_ip(r->config))
         return (struct why_fixed){OBSTACLE_RESTART,
                                   "the sidecar still runs with a ttl that is too short for it"};
     if (wordlist_has(ENDPOINT_OPTIONS, o->name)) {
-        const char *text = endpoints_why_fixed(sc, &r->loaded);
+        const char *text = endpoints_why_fixed(r->ctx, &r->loaded);
 
         return (struct why_fixed){text ? OBSTACLE_RESTART : OBSTACLE_NONE, text};
     }
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
         r->loaded.sync.count == 0 &&
-        (sync_child_status(&sc->sync)->state != SYNC_STATE_OFF || sync_child_has_order(&sc->sync)))
+        (sync_child_status(r->uses.sync)->state != SYNC_STATE_OFF || sync_child_has_order(r->uses.sync)))
         return (struct why_fixed){
             OBSTACLE_SYNCING,
             advise("the files still move with the lease: run {files off} --reason TEXT, and reload again")};
@@ -214,31 +197,30 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
 }
 
 /* R28: publishes what must still happen before this option takes effect, such as a restart. */
-static void record_pending(const struct reload *r, const struct option_row *o, struct why_fixed why)
+static void record_pending(struct reload *r, const struct option_row *o, struct why_fixed why)
 {
-    struct sidecar *sc = r->sidecar;
-    enum condition_code step = sc->wants_restart ? CONDITION_HANDOVER : CONDITION_SIDECAR_RESTART;
+    enum condition_code step = r->wants_restart ? CONDITION_HANDOVER : CONDITION_SIDECAR_RESTART;
     char options[DETAIL_TEXT_SIZE];
 
     if (why.obstacle == OBSTACLE_REFUSED || why.obstacle == OBSTACLE_ADDRESS ||
-        (why.obstacle == OBSTACLE_SANDBOX && !sc->wants_restart))
+        (why.obstacle == OBSTACLE_SANDBOX && !r->wants_restart))
         step = CONDITION_ENABLE;
     else if (why.obstacle == OBSTACLE_SYNCING)
         step = CONDITION_FILES_OFF;
-    const struct condition *listed = conditions_find(&sc->conditions, step);
+    const struct condition *listed = conditions_find(&r->ctx->conditions, step);
 
     utf8_copy(options, sizeof options, listed ? listed->text : "");
     strbuf_append_item(options, sizeof options, o->name);
-    condition_set(sc, step, options, NULL);
+    condition_set(r->ctx, step, options, NULL);
 }
 
-static void clear_steps(struct sidecar *sc)
+static void clear_steps(struct reload *r)
 {
-    condition_clear(sc, CONDITION_CORRECTION);
-    condition_clear(sc, CONDITION_ENABLE);
-    condition_clear(sc, CONDITION_FILES_OFF);
-    condition_clear(sc, CONDITION_SIDECAR_RESTART);
-    condition_set_if(sc, sc->wants_restart, CONDITION_HANDOVER, "");
+    condition_clear(r->ctx, CONDITION_CORRECTION);
+    condition_clear(r->ctx, CONDITION_ENABLE);
+    condition_clear(r->ctx, CONDITION_FILES_OFF);
+    condition_clear(r->ctx, CONDITION_SIDECAR_RESTART);
+    condition_set_if(r->ctx, r->wants_restart, CONDITION_HANDOVER, "");
 }
 
 /*
@@ -248,21 +230,20 @@ static void clear_steps(struct sidecar *sc)
  */
 static void record_refusal(const struct reload *r)
 {
-    struct sidecar *sc = r->sidecar;
     char taken[DETAIL_TEXT_SIZE] = "";
 
-    sc->refusal = r->refusal;
+    floating_ips_set_refusal(r->uses.floating_ips, &r->refusal);
     WORDLIST_FOREACH (name, r->refusal.options)
         if (strcmp(name.word, "floating_ip") != 0 && !wordlist_has(r->status.waits_for_restart, name.word))
             strbuf_append_item(taken, sizeof taken, name.word);
-    condition_set_if(sc, taken[0], CONDITION_REFUSED, taken);
+    condition_set_if(r->ctx, taken[0], CONDITION_REFUSED, taken);
 }
 
-static void queue_settings(struct sidecar *sc)
+static void queue_settings(struct reload *r)
 {
-    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = config_lease_settings(sc->config)};
+    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = config_lease_settings(r->config)};
 
-    event_queue_push(&sc->events, &e);
+    event_queue_push(&r->ctx->events, &e);
 }
 
 static bool has_any(const char *list, const char *wanted)
@@ -277,42 +258,39 @@ static bool has_any(const char *list, const char *wanted)
  * Notifies the modules that use one of the changed options in @applied. Modules that are not listed here read
  * the configuration each time they need it.
  */
-static void notify_parts(struct sidecar *sc, const char *applied)
+static void notify_parts(struct reload *r, const char *applied)
 {
-    static const struct {
-        const char *options;
-        void (*reload)(struct sidecar *sidecar);
-    } parts[] = {
-        {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
-        {"extra_hooks", hooks_reload},
-        {"files ignore_lines sync", monitors_reload_drift},
-        {"webhooks notify_budget", notifications_reload},
-        {"http_listen http_tls_cert http_tls_key", http_child_reload},
-        {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},
-        {ENDPOINT_OPTIONS, endpoints_reload}, /* last: it may run the core */
-    };
-
-    log_set_level_by_name(sc->config->log_level);
-    queue_settings(sc);
-    floating_ips_reload(sc); /* even if unchanged: an earlier refusal of an address may be over */
-    for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
-        if (has_any(applied, parts[i].options))
-            parts[i].reload(sc);
+    log_set_level_by_name(r->config->log_level);
+    queue_settings(r);
+    floating_ips_reload(r->uses.floating_ips); /* always: an earlier refusal of an address may be over */
+    if (has_any(applied, "health_url health_text health_timeout health_ca health_pin"))
+        monitors_reload_health(r->uses.monitors);
+    if (has_any(applied, "extra_hooks"))
+        hooks_reload(r->uses.hooks);
+    if (has_any(applied, "files ignore_lines sync"))
+        monitors_reload_drift(r->uses.monitors);
+    if (has_any(applied, "webhooks notify_budget"))
+        notifications_reload(r->uses.notifications);
+    if (has_any(applied, "http_listen http_tls_cert http_tls_key"))
+        http_child_reload(r->uses.http_child);
+    if (has_any(applied, SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS))
+        sync_child_reload(r->uses.sync);
+    if (has_any(applied, ENDPOINT_OPTIONS))
+        endpoints_reload(r->ctx); /* last: it may run the core */
     if (wordlist_has(applied, "tls"))
-        warnings_check_config(sc->config);
-    sc->heartbeat_due = true; /* tell the other members our new priority and address */
+        warnings_check_config(r->config);
+    r->ctx->heartbeat_due = true; /* tell the other members our new priority and address */
 }
 
 static void apply_config(struct reload *r)
 {
-    struct sidecar *sc = r->sidecar;
     const struct config *c = r->config;
     char applied[CONFIG_NAMES_SIZE] = "", *waiting = r->status.waits_for_restart;
 
     waiting[0] = '\0';
-    sc->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, RUN_RESTART));
-    clear_steps(sc);
-    pthread_mutex_lock(&sc->config_lock);
+    r->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, RUN_RESTART));
+    clear_steps(r);
+    pthread_mutex_lock(&r->ctx->config_lock);
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
 
@@ -330,11 +308,11 @@ static void apply_config(struct reload *r)
     /* Apply the options only after the loop above, because why_fixed() needs the old values. */
     WORDLIST_FOREACH (name, applied)
         apply_option(r, (size_t)(option_find(name.word) - option_rows));
-    pthread_mutex_unlock(&sc->config_lock);
+    pthread_mutex_unlock(&r->ctx->config_lock);
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%zu waiting=%zu",
              c->name, c->file, wordlist_count(applied), wordlist_count(waiting));
     record_refusal(r);
-    notify_parts(sc, applied);
+    notify_parts(r, applied);
     config_running_save(c, r->refusal.options[0] ? NULL : &r->loaded, r->real_path);
 }
 
@@ -346,7 +324,7 @@ static void reject_config(struct reload *r)
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
     utf8_copy(r->status.error, sizeof r->status.error, r->errors.list[0]);
-    condition_set(r->sidecar, CONDITION_CORRECTION, "", NULL);
+    condition_set(r->ctx, CONDITION_CORRECTION, "", NULL);
     config_running_save(r->config, NULL, r->real_path);
 }
 
@@ -392,8 +370,8 @@ static void on_file_read(void *userdata)
         reject_config(r);
     else
         apply_config(r);
-    client_repeat_rehearsal(r->sidecar->client);
-    r->sidecar->status_due = true;
+    client_repeat_rehearsal(r->ctx->client);
+    r->ctx->status_due = true;
     if (r->pending)
         start_reading(r);
 }
@@ -409,16 +387,10 @@ static void on_hangup(void *userdata, int signal)
         start_reading(r);
 }
 
-int reload_start(struct sidecar *sc, struct config *config)
+int reload_start(struct reload *r, struct config *config)
 {
-    struct reload *r = calloc(1, sizeof *r);
-
-    if (!r)
-        return -ENOMEM;
-    sc->reload = r; /* never freed: its thread may hang in a read */
-    r->sidecar = sc;
     r->config = config;
-    own_address_reset(&sc->own_address, config);
+    own_address_reset(r->uses.own_address, config);
     prepare_for(r, config);
     config_refusal_load(config, &r->refusal);
     record_refusal(r);
@@ -429,12 +401,7 @@ int reload_start(struct sidecar *sc, struct config *config)
     config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
     unlink(FSIO_PATH(config->run_dir, RUN_RESTART));
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int error = r->fd < 0 ? -errno : loop_watch(sc->loop, r->fd, on_file_read, r);
+    int error = r->fd < 0 ? -errno : loop_watch(r->ctx->loop, r->fd, on_file_read, r);
 
-    return error < 0 ? error : loop_watch_signal(sc->loop, SIGHUP, on_hangup, r);
-}
-
-const struct view_reload *reload_status(const struct reload *r)
-{
-    return &r->status;
+    return error < 0 ? error : loop_watch_signal(r->ctx->loop, SIGHUP, on_hangup, r);
 }

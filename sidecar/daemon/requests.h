@@ -6,12 +6,22 @@
  */
 #include <stdint.h>
 
+#include "daemon/context.h"
 #include "database/client/client.h"
 #include "util/clocks.h"
 
-struct sidecar;
-
 struct requests {
+    struct context *ctx;
+    struct {
+        struct floating_ips *floating_ips;
+        struct force_stop *force_stop;
+        struct members *members;
+        struct packages *packages;
+        const struct stops *stops;
+        const struct sync_child *sync;
+        const struct timers *timers;
+    } uses;
+
     uint64_t id;                 /* the request that is claimed and not finished; 0: none */
     struct rows_request current; /* the row of this request */
     bool claim_under_way;        /* the statement that claims the request is not answered yet */
@@ -37,19 +47,19 @@ struct requests {
 };
 
 /* Reads the requests if @answer, the answer to a write of the lease, says that one is open. */
-void requests_query_if_announced(struct sidecar *sidecar, const struct client_answer *answer);
-void requests_claim_next(struct sidecar *sidecar, const struct client_answer *answer);
-void requests_execute_if_claimed(struct sidecar *sidecar, const struct client_answer *answer);
+void requests_query_if_announced(struct requests *requests, const struct client_answer *answer);
+void requests_claim_next(struct requests *requests, const struct client_answer *answer);
+void requests_execute_if_claimed(struct requests *requests, const struct client_answer *answer);
 /* Looks for requests that a previous sidecar left open. Call after each read of the member table. */
-void requests_query_unfinished(struct sidecar *sidecar);
-void requests_abandon_unfinished(struct sidecar *sidecar, const struct client_answer *answer);
-void requests_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+void requests_query_unfinished(struct requests *requests);
+void requests_abandon_unfinished(struct requests *requests, const struct client_answer *answer);
+void requests_apply_note(struct requests *requests, const struct lease_command *note);
 /* Retries a handover that waits for its target, or for the check of this host's addresses. */
-void requests_continue_move(struct sidecar *sidecar);
-void requests_advance_force_stop(struct sidecar *sidecar);
+void requests_continue_move(struct requests *requests);
+void requests_advance_force_stop(struct requests *requests);
 /* R12.2: must the promote hook still wait, because a hold may have been requested for this start? */
-bool requests_delay_start(const struct sidecar *sidecar);
-const char *requests_hold_reason(const struct sidecar *sidecar, const struct lease_row *wanted);
+bool requests_delay_start(const struct requests *requests);
+const char *requests_hold_reason(const struct requests *requests, const struct lease_row *wanted);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

@@ -6,8 +6,6 @@
 #include <sys/eventfd.h>
 
 #include "controller/systemd/manager.h"
-#include "daemon/event_queue.h"
-#include "daemon/sidecar.h"
 #include "util/format.h"
 #include "util/log.h"
 #include "util/service.h"
@@ -29,77 +27,83 @@ static void notify_stopping(const struct config *c)
     service_notify(FORMAT(96, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64, stop_ns / 1000 + STOP_EXTRA_US));
 }
 
-static void begin(struct sidecar *sc)
+static void begin(struct shutdown *s)
 {
-    if (!sc->exiting)
-        notify_stopping(sc->config);
-    sc->exiting = true;
-    sc->restarts = false;
-    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_SHUTDOWN});
+    if (!s->ctx->exiting)
+        notify_stopping(s->ctx->config);
+    s->ctx->exiting = true;
+    s->restarts = false;
+    event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_SHUTDOWN});
 }
 
 static void on_signal(void *userdata, int signal)
 {
-    struct sidecar *sc = userdata;
+    struct shutdown *s = userdata;
 
     log_info("signal",
-             sc->exiting ? "The sidecar is already shutting down"
-                         : "Shutting down: the controller is stopped, then the lease is released",
-             NULL, "lease=%s signal=%d", sc->config->name, signal);
-    begin(sc);
+             s->ctx->exiting ? "The sidecar is already shutting down"
+                             : "Shutting down: the controller is stopped, then the lease is released",
+             NULL, "lease=%s signal=%d", s->ctx->config->name, signal);
+    begin(s);
 }
 
-void shutdown_follow_systemd(struct sidecar *sc)
+void shutdown_for_restart(struct shutdown *s)
 {
-    if (!sc->exiting)
+    log_info("sandbox", "The sidecar ends, so that systemd starts it with its new sandbox or times", NULL,
+             "lease=%s", s->ctx->config->name);
+    s->restarts = s->ctx->exiting = true;
+    event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_SHUTDOWN});
+}
+
+void shutdown_follow_systemd(struct shutdown *s)
+{
+    if (!s->ctx->exiting)
         log_info("shutdown", "systemd is stopping this host or this sidecar, so the lease is handed over",
-                 NULL, "lease=%s", sc->config->name);
-    begin(sc);
+                 NULL, "lease=%s", s->ctx->config->name);
+    begin(s);
 }
 
 static void *ask_thread(void *userdata)
 {
-    const struct sidecar *sc = userdata;
-    struct manager manager = {.deadline_ns = sc->shutdown.deadline_ns};
-    bool ends = manager_ends_sidecar(&manager, sc->config->name);
+    const struct shutdown *s = userdata;
+    struct manager manager = {.deadline_ns = s->deadline_ns};
+    bool ends = manager_ends_sidecar(&manager, s->ctx->config->name);
 
     manager_close(&manager);
-    eventfd_write(sc->shutdown.fd, ends ? ANSWER_ENDS : ANSWER_STAYS);
+    eventfd_write(s->fd, ends ? ANSWER_ENDS : ANSWER_STAYS);
     return NULL;
 }
 
 static void on_answer(void *userdata)
 {
-    struct sidecar *sc = userdata;
+    struct shutdown *s = userdata;
     eventfd_t answer;
 
-    if (eventfd_read(sc->shutdown.fd, &answer) < 0)
+    if (eventfd_read(s->fd, &answer) < 0)
         return;
-    sc->shutdown.asking = false;
+    s->asking = false;
     if (answer == ANSWER_ENDS)
-        shutdown_follow_systemd(sc);
+        shutdown_follow_systemd(s);
     else
-        event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
+        event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
 }
 
-void shutdown_update(struct sidecar *sc)
+void shutdown_update(struct shutdown *s)
 {
-    struct shutdown *s = &sc->shutdown;
-
-    if (s->asking || !lease_awaits_host(&sc->lease))
+    if (s->asking || !lease_awaits_host(s->ctx->lease))
         return;
-    s->deadline_ns = clocks_boot_ns() + sc->config->timing.ttl_ns;
-    s->asking = thread_start_detached(ask_thread, sc, STACK_SIZE) == 0;
+    s->deadline_ns = clocks_boot_ns() + s->ctx->config->timing.ttl_ns;
+    s->asking = thread_start_detached(ask_thread, s, STACK_SIZE) == 0;
     if (!s->asking) /* a controller that has used up the host's processes must be stopped now */
-        event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
+        event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
 }
 
-int shutdown_init(struct sidecar *sc)
+int shutdown_init(struct shutdown *s)
 {
-    sc->shutdown.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = sc->shutdown.fd < 0 ? -errno : loop_watch(sc->loop, sc->shutdown.fd, on_answer, sc);
+    s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = s->fd < 0 ? -errno : loop_watch(s->ctx->loop, s->fd, on_answer, s);
 
     if (r >= 0)
-        r = loop_watch_signal(sc->loop, SIGTERM, on_signal, sc);
-    return r < 0 ? r : loop_watch_signal(sc->loop, SIGINT, on_signal, sc);
+        r = loop_watch_signal(s->ctx->loop, SIGTERM, on_signal, s);
+    return r < 0 ? r : loop_watch_signal(s->ctx->loop, SIGINT, on_signal, s);
 }

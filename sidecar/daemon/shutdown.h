@@ -2,19 +2,30 @@
 /* Begins the sidecar's end: on a signal, or because systemd is found to be shutting down (R9.12). */
 #include <stdint.h>
 
-struct sidecar;
+#include "daemon/context.h"
 
 struct shutdown {
+    struct context *ctx;
+
+    bool restarts;        /* the sidecar is ending, so that systemd restarts it */
     int fd;               /* an eventfd with the answer of the thread */
     bool asking;          /* that thread runs */
     uint64_t deadline_ns; /* for its question */
 };
 
 /* Watches SIGTERM and SIGINT. Returns 0 or -errno. */
-int shutdown_init(struct sidecar *sidecar);
+int shutdown_init(struct shutdown *shutdown);
 
 /* systemd is about to stop this sidecar. Hands over now, without waiting for its signal. */
-void shutdown_follow_systemd(struct sidecar *sidecar);
+void shutdown_follow_systemd(struct shutdown *shutdown);
+
+/* Ends the sidecar with a failure, so that systemd starts it again. */
+void shutdown_for_restart(struct shutdown *shutdown);
 
 /* Asks systemd while the core waits for that. Call it after the core's steps. */
-void shutdown_update(struct sidecar *sidecar);
+void shutdown_update(struct shutdown *shutdown);
+
+static inline bool shutdown_restarts(const struct shutdown *shutdown)
+{
+    return shutdown->restarts;
+}

@@ -7,9 +7,12 @@
 #include <unistd.h>
 
 #include "daemon/confinement.h"
+#include "daemon/controller/crash_cleanup.h"
 #include "daemon/controller/once.h"
 #include "daemon/endpoints.h"
+#include "daemon/execute.h"
 #include "daemon/notes.h"
+#include "daemon/status/condition.h"
 #include "daemon/status/rehearsals.h"
 #include "database/link/answer.h"
 #include "database/link/worker.h"
@@ -37,26 +40,26 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
 {
     struct lease_commands commands;
 
-    clocks_sample(&sc->clocks);
-    event->now = (struct lease_now){.fast_ns = sc->clocks.fast_ns, .slow_ns = sc->clocks.slow_ns};
+    clocks_sample(&sc->ctx.clocks);
+    event->now = (struct lease_now){.fast_ns = sc->ctx.clocks.fast_ns, .slow_ns = sc->ctx.clocks.slow_ns};
     if (getrandom(event->entropy, sizeof event->entropy, 0) != (ssize_t)sizeof event->entropy)
         lease_assert_failed("getrandom", __FILE__, __LINE__);
-    clocks_mix_into_random(sc->clocks.boot_ns, event->entropy);
+    clocks_mix_into_random(sc->ctx.clocks.boot_ns, event->entropy);
     machine_sign_nonce(&sc->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
         subtract_elapsed(sc, &event->start); /* after the clock sample that the saved lease counts from */
     tracing_begin_step(&sc->tracing, event);
     lease_step(&sc->lease, event, &commands);
-    counters_set_fencing(&sc->counters, sc->lease.guardian.fencing, clocks_boot_ns());
+    counters_set_fencing(&sc->ctx.counters, sc->lease.guardian.fencing, clocks_boot_ns());
     /* The HTTP path /leader must stop saying "leader" before any command below stops the controller. */
-    status_post(sc);
+    status_post(&sc->status);
     tracing_record_step(&sc->tracing, &sc->lease, event, &commands);
     /* Before the commands: one may finish a request, whose outcome must say if syncing the files failed. */
-    sync_child_update(sc);
+    sync_child_update(&sc->sync);
     execute_commands(sc, &commands);
-    pauses_update(sc);
-    late_fence_update(sc);
-    requests_advance_force_stop(sc);
+    pauses_update(&sc->pauses);
+    late_fence_update(&sc->late_fence);
+    requests_advance_force_stop(&sc->requests);
 }
 
 /*
@@ -74,7 +77,7 @@ static void schedule_wake(struct sidecar *sc)
         return;
     if (delay > LEASE_NS_PER_S)
         delay = delay / 10 * 9;
-    loop_set_timer(sc->loop, TIMER_WAKE, delay, on_wake, sc);
+    loop_set_timer(sc->ctx.loop, TIMER_WAKE, delay, on_wake, sc);
 }
 
 /* Runs the core until no event is left. Events after its exit are dropped. */
@@ -83,40 +86,40 @@ static void run_steps(void *userdata)
     struct sidecar *sc = userdata;
     struct lease_event event;
 
-    if (hooks_start_waits(&sc->hooks) && event_queue_is_empty(&sc->events))
-        hooks_continue(sc);
-    requests_advance_force_stop(sc);
-    fitness_report_if_changed(sc);
-    while (event_queue_pop(&sc->events, &event)) {
+    if (hooks_start_waits(&sc->hooks) && event_queue_is_empty(&sc->ctx.events))
+        hooks_continue(&sc->hooks);
+    fitness_report_if_changed(&sc->fitness);
+    requests_advance_force_stop(&sc->requests);
+    while (event_queue_pop(&sc->ctx.events, &event)) {
         if (sc->lease.exited)
             continue;
         step_core(sc, &event);
-        if (!event_queue_is_empty(&sc->events) && !sc->lease.exited)
+        if (!event_queue_is_empty(&sc->ctx.events) && !sc->lease.exited)
             continue;
-        hooks_sync_budget(sc);
-        floating_ips_update(sc);
-        monitors_update_epoch(sc);
-        packages_update(sc);
-        fitness_report_if_changed(sc);
-        starts_update(sc);
-        members_announce_priority(sc);
-        unit_watch_update(sc);
-        shutdown_update(sc);
-        stall_status_update(sc);
+        hooks_sync_budget(&sc->hooks);
+        floating_ips_update(&sc->floating_ips);
+        monitors_update_epoch(&sc->monitors);
+        packages_update(&sc->packages);
+        fitness_report_if_changed(&sc->fitness);
+        starts_update(&sc->starts);
+        heartbeats_announce_priority(&sc->heartbeats);
+        unit_watch_update(&sc->unit_watch);
+        shutdown_update(&sc->shutdown);
+        stall_status_update(&sc->stall_status);
         schedule_wake(sc);
     }
     notes_raise_rogue_if_due(sc);
-    for (const struct statement_event *alarm; (alarm = timers_take_alarm(sc));)
-        notifications_queue_alarm(sc, alarm);
-    if (sc->heartbeat_due)
-        members_send_heartbeat(sc);
-    if (sc->status_due)
-        status_write(sc);
+    for (const struct statement_event *alarm; (alarm = timers_take_alarm(&sc->timers));)
+        notifications_queue_alarm(&sc->notifications, alarm);
+    if (sc->ctx.heartbeat_due)
+        heartbeats_send(&sc->heartbeats);
+    if (sc->ctx.status_due)
+        status_write(&sc->status);
 }
 
 static void push_and_step(struct sidecar *sc, const struct lease_event *event)
 {
-    event_queue_push(&sc->events, event);
+    event_queue_push(&sc->ctx.events, event);
     run_steps(sc);
 }
 
@@ -136,14 +139,14 @@ static void on_saved(void *userdata)
 
     while (saver_take_result(sc->saver, &id, &error)) {
         if (error < 0) {
-            fitness_note_save_failed(sc);
-            errors_set_last(sc, "state file: %s", strerror(-error));
-            if (!errors_throttle(sc, errors_last(&sc->errors))) /* the write is retried */
+            fitness_note_save_failed(&sc->fitness);
+            errors_set_last(&sc->errors, "state file: %s", strerror(-error));
+            if (!errors_throttle(&sc->errors, errors_last(&sc->errors))) /* the write is retried */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
                     "Check the space and the permissions of state_dir", "lease=%s folder=%s error=\"%s\"",
-                    sc->config->name, sc->config->state_dir, strerror(-error));
+                    sc->ctx.config->name, sc->ctx.config->state_dir, strerror(-error));
         }
         e.saved.id = id;
         e.saved.ok = error >= 0;
@@ -166,10 +169,10 @@ static void stop_if_schema_foreign(struct sidecar *sc, const struct client_answe
         sc->schema_known = true;
     if (a->error != WORKER_ERROR_SCHEMA_VERSION || sc->schema_known || sc->schema_foreign)
         return;
-    sc->schema_foreign = sc->exiting = true;
+    sc->schema_foreign = sc->ctx.exiting = true;
     log_error("schema", "The schema version is unknown, so this sidecar ends and does not lead",
               "Install the galera-lease that made the schema, on every host",
-              "lease=%s endpoint=%s what=\"%s\"", sc->config->name, a->endpoint ? a->endpoint : "-",
+              "lease=%s endpoint=%s what=\"%s\"", sc->ctx.config->name, a->endpoint ? a->endpoint : "-",
               a->text ? a->text : "");
     push_and_step(sc, &e);
 }
@@ -192,15 +195,15 @@ static void on_probe(struct sidecar *sc, const struct client_answer *a)
                                       .version = a->probe.version}};
 
     if (a->error)
-        log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u", sc->config->name,
-                  a->endpoint, a->error);
+        log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u",
+                  sc->ctx.config->name, a->endpoint, a->error);
     push_and_step(sc, &e);
 }
 
 static void update_report(struct sidecar *sc, const struct client_answer *a)
 {
-    lease_facts_record_answer(sc, a);
-    status_update_report(sc);
+    lease_facts_record_answer(&sc->facts, a);
+    status_update_report(&sc->status);
 }
 
 /* The member list is valid only during the client's callback, so the core runs at once. */
@@ -210,29 +213,29 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
                             .members = {.list = a->members, .count = a->member_count}};
     bool could_overwrite = lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
-    history_observe_leader(sc);
-    if (!once_refuses_members(sc) && members_accept_list(sc, a)) {
+    history_observe_leader(&sc->history);
+    if (!once_refuses_members(&sc->ctx) && members_accept_list(&sc->members, a)) {
         push_and_step(sc, &e);
         if (!could_overwrite && lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE) {
-            members_send_heartbeat(sc); /* so that the others see us at once */
+            heartbeats_send(&sc->heartbeats); /* so that the others see us at once */
             /*
              * If the table was empty, read it again with our row, because only a row shows which columns
              * exist.
              */
             if (a->member_count == 0)
-                members_read(sc);
+                members_read(&sc->members);
         }
-        requests_query_unfinished(sc);
-        starts_observe_members(sc);
-        if (escapes_observe_members(sc))
-            copy_watch_search_now(sc);
-        late_fence_observe_members(sc);
-        quick_status_update(sc);
-        detail_publish(sc);
-        floating_ips_observe_use(sc);
-        floating_ips_compare_networks(sc);
+        requests_query_unfinished(&sc->requests);
+        starts_observe_members(&sc->starts);
+        if (escapes_observe_members(&sc->escapes))
+            copy_watch_search_now(&sc->copy_watch);
+        late_fence_observe_members(&sc->late_fence);
+        quick_status_update(&sc->quick_status);
+        detail_publish(&sc->detail);
+        floating_ips_observe_use(&sc->floating_ips);
+        floating_ips_compare_networks(&sc->floating_ips);
     }
-    stall_status_track_holder(sc);
+    stall_status_track_holder(&sc->stall_status);
     update_report(sc, a);
 }
 
@@ -248,7 +251,7 @@ static void on_read(struct sidecar *sc, const struct client_answer *a)
 
     push_and_step(sc, &e);
     if (a->outcome == LEASE_RESULT_OK && lease_name_test_is_due(&sc->lease))
-        members_read(sc);
+        members_read(&sc->members);
 }
 
 static void on_write(struct sidecar *sc, const struct client_answer *a)
@@ -256,17 +259,17 @@ static void on_write(struct sidecar *sc, const struct client_answer *a)
     struct lease_event e = {.type = LEASE_EVENT_WRITE,
                             .write = {.op = a->id, .result = a->outcome, .denied = a->denied}};
 
-    counters_write_answered(&sc->counters, a->outcome, clocks_boot_ns());
+    counters_write_answered(&sc->ctx.counters, a->outcome, clocks_boot_ns());
     if (a->outcome == LEASE_RESULT_OK)
         floating_ips_count_renewal(&sc->floating_ips);
     push_and_step(sc, &e);
-    requests_query_if_announced(sc, a);
+    requests_query_if_announced(&sc->requests, a);
 }
 
 static void post_table(struct sidecar *sc, enum double_buffer_part part, const struct client_answer *a)
 {
     dashboard_post_table(http_child_buffer(&sc->http_child), part, a->table ? *a->table : NULL,
-                         sc->clocks.fast_ns);
+                         sc->ctx.clocks.fast_ns);
 }
 
 static void on_answer(const struct client_answer *a, void *userdata)
@@ -275,12 +278,12 @@ static void on_answer(const struct client_answer *a, void *userdata)
     bool ok = a->outcome == LEASE_RESULT_OK;
 
     if (a->kind != CLIENT_PROBE) {
-        errors_report_if_failed(sc, a);
+        errors_report_if_failed(&sc->errors, a);
         stop_if_schema_foreign(sc, a);
     }
-    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(sc, a) &&
-        client_overload_pause_ns(sc->client) == 0)
-        members_read(sc);
+    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(&sc->status, a) &&
+        client_overload_pause_ns(sc->ctx.client) == 0)
+        members_read(&sc->members);
     switch (a->kind) {
     case CLIENT_READ: on_read(sc, a); break;
     case CLIENT_WRITE: on_write(sc, a); break;
@@ -296,19 +299,19 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_ALARMS: update_report(sc, a); break;
     case CLIENT_REQUESTS:
         if (ok)
-            requests_claim_next(sc, a);
+            requests_claim_next(&sc->requests, a);
         break;
     case CLIENT_UNFINISHED_REQUESTS:
         if (ok)
-            requests_abandon_unfinished(sc, a);
+            requests_abandon_unfinished(&sc->requests, a);
         break;
-    case CLIENT_CLAIM_REQUEST: requests_execute_if_claimed(sc, a); break;
+    case CLIENT_CLAIM_REQUEST: requests_execute_if_claimed(&sc->requests, a); break;
     case CLIENT_FINISH_REQUEST:
-    case CLIENT_EVENT: history_log_if_refused(sc, a); break;
-    case CLIENT_PRUNE: history_continue_pruning(sc, a); break;
-    case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(sc, a); break;
+    case CLIENT_EVENT: history_log_if_refused(&sc->history, a); break;
+    case CLIENT_PRUNE: history_continue_pruning(&sc->history, a); break;
+    case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(&sc->failback, a); break;
     case CLIENT_TIMERS:
-    case CLIENT_WRITE_TIMER: timers_take_answer(sc, a); break;
+    case CLIENT_WRITE_TIMER: timers_take_answer(&sc->timers, a); break;
     case CLIENT_FAILBACK_REQUEST:
     case CLIENT_HEARTBEAT:
     case CLIENT_DETAIL:
@@ -316,27 +319,27 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_ABANDON_REQUESTS: break;
     }
     run_steps(sc); /* now, because client_dispatch() may deliver another answer before it returns */
-    stall_status_track_writes(sc, a);
-    members_record_sightings(sc, a);
+    stall_status_track_writes(&sc->stall_status, a);
+    members_record_sightings(&sc->members, a);
 }
 
 static void on_client(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    client_dispatch(sc->client);
-    rehearsals_update(sc);
-    fitness_update_endpoint(sc);
+    client_dispatch(sc->ctx.client);
+    rehearsals_update(&sc->ctx);
+    fitness_update_endpoint(&sc->fitness);
 }
 
 static void on_heartbeat_timer(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    members_exchange(sc);
-    status_write(sc);
-    warnings_check_servers(sc);
-    loop_set_inexact_timer(sc->loop, TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&sc->config->timing),
+    heartbeats_exchange(&sc->heartbeats);
+    status_write(&sc->status);
+    warnings_check_servers(&sc->warnings, &status_view(&sc->status)->details.database);
+    loop_set_inexact_timer(sc->ctx.loop, TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&sc->ctx.config->timing),
                            on_heartbeat_timer, sc);
 }
 
@@ -344,55 +347,59 @@ static void on_tick(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    client_tick(sc->client, clocks_boot_ns());
-    rehearsals_tick(sc);
-    copy_watch_tick(sc);
-    timers_tick(sc);
-    fitness_update_endpoint(sc);
-    status_post_with_details(sc);
-    http_child_supervise(sc);
-    sync_child_supervise(sc);
-    confinement_restart_if_due(sc);
-    guardian_supervise(sc);
-    failback_supervise(sc);
-    tracing_log_problems(&sc->tracing, sc->config->name);
-    history_prune_if_due(sc);
+    client_tick(sc->ctx.client, clocks_boot_ns());
+    rehearsals_tick(&sc->ctx);
+    copy_watch_tick(&sc->copy_watch);
+    timers_tick(&sc->timers);
+    fitness_update_endpoint(&sc->fitness);
+    status_post_with_details(&sc->status);
+    http_child_supervise(&sc->http_child);
+    sync_child_supervise(&sc->sync);
+    if (confinement_restart_is_due(&sc->ctx, sync_child_status(&sc->sync), reload_wants_restart(&sc->reload)))
+        shutdown_for_restart(&sc->shutdown);
+    guardian_supervise(&sc->guardian);
+    failback_supervise(&sc->failback);
+    tracing_log_problems(&sc->tracing, sc->ctx.config->name);
+    history_prune_if_due(&sc->history);
     service_send_pending();
-    lease_facts_query_if_due(sc);
-    loop_set_inexact_timer(sc->loop, TIMER_TICK, TICK_NS, on_tick, sc);
+    lease_facts_query_if_due(&sc->facts, &status_view(&sc->status)->report);
+    loop_set_inexact_timer(sc->ctx.loop, TIMER_TICK, TICK_NS, on_tick, sc);
 }
 
 static int start_client(struct sidecar *sc)
 {
     struct client_config config;
 
-    endpoints_fill_config(sc, sc->config, &config);
-    return client_new(&config, on_answer, sc, &sc->client);
+    endpoints_fill_config(&sc->ctx, sc->ctx.config, &config);
+    return client_new(&config, on_answer, sc, &sc->ctx.client);
 }
 
 /*
  * Tells the core what the guardian has written to the page: first that it has begun to kill the controller,
- * then that the stop is confirmed. The core runs in between, because it may ask for another kill. An earlier
- * confirmation is then no longer valid.
+ * then that the stop is confirmed, once the floating IPs are gone, too. The core runs in between, because it
+ * may ask for another kill. An earlier confirmation is then no longer valid.
  */
 static void read_page(struct sidecar *sc)
 {
+    uint64_t epoch;
+
     run_steps(sc);
     if (!guardian_is_fencing(&sc->guardian))
         return;
     if (!sc->lease.guardian.fencing)
-        guardian_queue_fencing(sc);
+        guardian_queue_fencing(&sc->guardian);
     run_steps(sc);
-    guardian_queue_if_stopped(sc);
+    if (page_is_stopped(guardian_page(&sc->guardian), &epoch) && floating_ips_remove(&sc->floating_ips))
+        guardian_queue_stopped(&sc->guardian, epoch);
 }
 
 static void on_guardian_report(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    if (!guardian_read_report(sc))
+    if (!guardian_read_report(&sc->guardian))
         return;
-    fitness_update_watchdog(sc);
+    fitness_update_watchdog(&sc->fitness);
     read_page(sc);
 }
 
@@ -401,60 +408,66 @@ static void on_floating_ips(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    floating_ips_take_report(sc);
-    condition_set_each(sc, CONDITION_ADDRESS, &floating_ips_report(&sc->floating_ips)->problem, 1);
-    fitness_report_if_changed(sc);
-    detail_publish(sc);
-    if (floating_ips_needs_members(sc))
-        members_read(sc);
-    requests_continue_move(sc);
-    hooks_continue(sc);
+    floating_ips_take_report(&sc->floating_ips);
+    condition_set_each(&sc->ctx, CONDITION_ADDRESS, &floating_ips_report(&sc->floating_ips)->problem, 1);
+    fitness_report_if_changed(&sc->fitness);
+    detail_publish(&sc->detail);
+    if (floating_ips_needs_members(&sc->floating_ips))
+        members_read(&sc->members);
+    requests_continue_move(&sc->requests);
+    hooks_continue(&sc->hooks);
     read_page(sc);
+}
+
+static void report_previous_guardian(void *userdata)
+{
+    struct sidecar *sc = userdata;
+
+    crash_cleanup_report_fence(&sc->ctx, &sc->history);
+    late_fence_report_record(&sc->late_fence);
 }
 
 int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
 {
     struct lease_event e = {.type = LEASE_EVENT_START, .start = *saved};
-    int r = shutdown_init(sc);
+    int r = shutdown_init(&sc->shutdown);
 
     if (r >= 0)
-        r = saver_new(sc->config->state_dir, sc->config->member, &sc->saver);
+        r = saver_new(sc->ctx.config->state_dir, sc->ctx.config->member, &sc->saver);
     if (r >= 0)
-        r = loop_watch(sc->loop, saver_fd(sc->saver), on_saved, sc);
+        r = loop_watch(sc->ctx.loop, saver_fd(sc->saver), on_saved, sc);
     if (r >= 0)
-        r = hooks_init(sc);
+        r = hooks_init(&sc->hooks);
     if (r >= 0)
-        r = copy_watch_init(sc, saved->adopt);
+        copy_watch_init(&sc->copy_watch, saved->adopt);
+    timers_init(&sc->timers);
     if (r >= 0)
-        r = timers_init(sc);
+        r = floating_ips_init(&sc->floating_ips);
     if (r >= 0)
-        r = floating_ips_init(sc);
+        r = loop_watch(sc->ctx.loop, floating_ips_fd(&sc->floating_ips), on_floating_ips, sc);
     if (r >= 0)
-        r = loop_watch(sc->loop, floating_ips_fd(&sc->floating_ips), on_floating_ips, sc);
-    if (r >= 0)
-        r = tracking_start(sc);
+        r = tracking_start(&sc->tracking);
     if (r >= 0)
         r = start_client(sc);
     if (r >= 0)
-        r = loop_watch(sc->loop, client_fd(sc->client), on_client, sc);
+        r = loop_watch(sc->ctx.loop, client_fd(sc->ctx.client), on_client, sc);
     if (r >= 0)
-        r = loop_watch(sc->loop, guardian_report_fd(&sc->guardian), on_guardian_report, sc);
+        r = loop_watch(sc->ctx.loop, guardian_report_fd(&sc->guardian), on_guardian_report, sc);
     if (r < 0)
         return r;
-    loop_set_after_callback(sc->loop, run_steps, sc);
-    controller_watch_init(sc);
-    notifications_start(sc);
-    sync_child_init(sc);
-    fitness_start(sc);
-    monitors_start(sc);
-    packages_start(sc);
-    http_child_init(sc);
-    status_post_with_details(sc);
-    http_child_supervise(sc);
-    crash_cleanup_report_fence(sc);
-    late_fence_report_record(sc);
+    loop_set_after_callback(sc->ctx.loop, run_steps, sc);
+    controller_watch_init(&sc->controller);
+    notifications_start(&sc->notifications);
+    sync_child_init(&sc->sync);
+    fitness_start(&sc->fitness);
+    monitors_start(&sc->monitors);
+    packages_start(&sc->packages);
+    http_child_init(&sc->http_child);
+    status_post_with_details(&sc->status);
+    http_child_supervise(&sc->http_child);
+    report_previous_guardian(sc);
     push_and_step(sc, &e);
-    guardian_start(sc);
+    guardian_start(&sc->guardian, report_previous_guardian, sc);
     run_steps(sc);
     on_heartbeat_timer(sc);
     on_tick(sc);

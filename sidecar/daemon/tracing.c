@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "daemon/controller/guardian.h"
-#include "daemon/sidecar.h"
 #include "lease/trace/replay.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -17,7 +16,7 @@
 #define LOGGED_LINE_SIZE 512
 #define END_TIMEOUT_NS   LEASE_NS_PER_S
 
-static struct sidecar *traced_sidecar; /* for the assertion handler */
+static struct tracing *traced; /* for the assertion handler */
 
 static const char *error_text(int error)
 {
@@ -51,15 +50,15 @@ static bool is_path_error(int error)
     }
 }
 
-int tracing_start(struct sidecar *sc, const char *path)
+int tracing_start(struct tracing *t, const char *path)
 {
-    const char *lease = sc->config->name;
+    const char *lease = t->ctx->config->name;
 
-    ring_init(&sc->tracing.ring, lease, &sc->lease);
-    traced_sidecar = sc;
+    ring_init(&t->ring, lease, t->ctx->lease);
+    traced = t;
     if (!path)
         return 0;
-    int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, &sc->lease, &sc->tracing.trace_writer);
+    int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, t->ctx->lease, &t->trace_writer);
 
     if (r == 0)
         log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
@@ -120,60 +119,60 @@ void tracing_end(struct tracing *t)
  * Tells the guardian to kill the controller, if one may run. The guardian would do so anyway once the sidecar
  * has aborted; this call only makes the kill begin sooner.
  */
-static void order_fence_if_armed(struct sidecar *sc)
+static void order_fence_if_armed(struct tracing *t)
 {
     struct page_clock clock = {};
 
-    if (page_read(guardian_page(&sc->guardian), &clock).state != PAGE_STATE_ARMED)
+    if (page_read(guardian_page(t->uses.guardian), &clock).state != PAGE_STATE_ARMED)
         return;
-    page_order_fence(guardian_page(&sc->guardian), guardian_epoch(&sc->guardian));
-    guardian_wake(&sc->guardian);
+    page_order_fence(guardian_page(t->uses.guardian), guardian_epoch(t->uses.guardian));
+    guardian_wake(t->uses.guardian);
 }
 
-static void log_last_steps(const struct sidecar *sc)
+static void log_last_steps(const struct tracing *t)
 {
     struct ring_line lines[LOGGED_LINES_MAX];
     char text[LOGGED_LINE_SIZE];
-    unsigned count = ring_last_lines(&sc->tracing.ring, LOGGED_LINES_MAX, lines);
+    unsigned count = ring_last_lines(&t->ring, LOGGED_LINES_MAX, lines);
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
         log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
-                  sc->config->name, LOG_QUOTE(text));
+                  t->ctx->config->name, LOG_QUOTE(text));
     }
-    if (sc->tracing.current_event && trace_event_print(sc->tracing.current_event, text, sizeof text) > 0)
+    if (t->current_event && trace_event_print(t->current_event, text, sizeof text) > 0)
         log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
-                  sc->config->name, LOG_QUOTE(text));
+                  t->ctx->config->name, LOG_QUOTE(text));
 }
 
-static void save_ring(const struct sidecar *sc, const char *expression, const char *file, int line)
+static void save_ring(const struct tracing *t, const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {
-        .event = sc->tracing.current_event, .expression = expression, .file = file, .line = line};
-    const char *path = FSIO_PATH(sc->config->run_dir, RUN_ASSERT_TRACE);
-    int r = ring_save(&sc->tracing.ring, &a, path);
+        .event = t->current_event, .expression = expression, .file = file, .line = line};
+    const char *path = FSIO_PATH(t->ctx->config->run_dir, RUN_ASSERT_TRACE);
+    int r = ring_save(&t->ring, &a, path);
 
     if (r < 0)
         log_error("assert-trace", "Cannot save the trace", NULL, "lease=%s path=%s error=\"%s\"",
-                  sc->config->name, path, strerror(-r));
+                  t->ctx->config->name, path, strerror(-r));
     else
         log_error("assert-trace", "The trace was saved", "Run galera-lease replay on it, and report the bug",
-                  "lease=%s path=%s", sc->config->name, path);
+                  "lease=%s path=%s", t->ctx->config->name, path);
 }
 
 [[noreturn]] void lease_assert_failed(const char *expression, const char *file, int line)
 {
-    struct sidecar *sc = traced_sidecar;
+    struct tracing *t = traced;
 
     replay_on_assertion(expression, file, line); /* in `galera-lease replay`: does not return */
-    traced_sidecar = NULL;                       /* prevents recursion */
-    if (sc)
-        order_fence_if_armed(sc);
+    traced = NULL;                               /* prevents recursion */
+    if (t)
+        order_fence_if_armed(t);
     log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
               NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
-    if (sc) {
-        log_last_steps(sc);
-        save_ring(sc, expression, file, line);
+    if (t) {
+        log_last_steps(t);
+        save_ring(t, expression, file, line);
     }
     abort();
 }

@@ -5,8 +5,6 @@
 #include <sys/eventfd.h>
 
 #include "daemon/controller/guardian.h"
-#include "daemon/event_queue.h"
-#include "daemon/sidecar.h"
 #include "optional/address/owned.h"
 #include "report/takeover.h"
 #include "util/advice.h"
@@ -19,32 +17,29 @@
 /* During a hold (R12), each renewal gives the lease the same end time, within this tolerance. */
 #define SAME_END_NS (100 * NS_PER_MS)
 
-static void give_order(struct sidecar *sc, enum ip_keeper_task task)
+static void give_order(struct floating_ips *f, enum ip_keeper_task task)
 {
-    struct floating_ips *f = &sc->floating_ips;
     struct ip_keeper_order *o = &f->order;
 
     o->id++;
     o->task = task;
-    o->ips = config_floating_ips(&sc->config->floating_ip);
-    o->neighbours = config_neighbours(sc->config);
-    o->refused = wordlist_has(sc->refusal.options, "floating_ip");
+    o->ips = config_floating_ips(&f->ctx->config->floating_ip);
+    o->neighbours = config_neighbours(f->ctx->config);
+    o->refused = wordlist_has(f->refusal.options, "floating_ip");
     o->unused = o->reserved = 0;
     for (size_t i = 0; i < o->ips.count; i++) {
         o->unused |= (uint32_t)!used_ips_has(&f->used, &o->ips.list[i].address) << i;
-        o->reserved |= (uint32_t)wordlist_has(sc->refusal.reserved, ADDRESS_TEXT(&o->ips.list[i].address))
+        o->reserved |= (uint32_t)wordlist_has(f->refusal.reserved, ADDRESS_TEXT(&o->ips.list[i].address))
                        << i;
     }
     if (f->keeper)
         ip_keeper_set_order(f->keeper, &f->order);
 }
 
-static int start_keeper(struct sidecar *sc)
+static int start_keeper(struct floating_ips *f)
 {
-    struct floating_ips *f = &sc->floating_ips;
-
-    return ip_keeper_new(sc->config->name, sc->config->run_dir, guardian_page(&sc->guardian), f->fd,
-                         &f->keeper);
+    return ip_keeper_new(f->ctx->config->name, f->ctx->config->run_dir, guardian_page(f->uses.guardian),
+                         f->fd, &f->keeper);
 }
 
 static const struct ip_keeper_address *find_reported(const struct floating_ips *f, const struct address *a)
@@ -56,38 +51,38 @@ static const struct ip_keeper_address *find_reported(const struct floating_ips *
 }
 
 /* The member table's row of peer @i; NULL: it has none, or it is this member. */
-static const struct rows_member *other_member(const struct sidecar *sc, size_t i)
+static const struct rows_member *other_member(const struct floating_ips *f, size_t i)
 {
-    const char *name = sc->lease.peers[i].member.name;
+    const char *name = f->ctx->lease->peers[i].member.name;
 
-    return strcmp(name, sc->config->member) == 0 ? NULL : client_member_info(sc->client, name);
+    return strcmp(name, f->ctx->config->member) == 0 ? NULL : client_member_info(f->ctx->client, name);
 }
 
-static bool is_in_use(const struct sidecar *sc, const struct address *a)
+static bool is_in_use(const struct floating_ips *f, const struct address *a)
 {
-    const struct ip_keeper_address *reported = find_reported(&sc->floating_ips, a);
+    const struct ip_keeper_address *reported = find_reported(f, a);
 
-    if (used_ips_has(&sc->floating_ips.used, a) || (reported && reported->present))
+    if (used_ips_has(&f->used, a) || (reported && reported->present))
         return true;
-    for (size_t i = 0; i < sc->lease.peer_count; i++) {
-        const struct rows_member *m = other_member(sc, i);
+    for (size_t i = 0; i < f->ctx->lease->peer_count; i++) {
+        const struct rows_member *m = other_member(f, i);
 
         if (m && m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
-            return !wordlist_has(sc->refusal.reserved, ADDRESS_TEXT(a));
+            return !wordlist_has(f->refusal.reserved, ADDRESS_TEXT(a));
     }
     return false;
 }
 
-void floating_ips_observe_use(struct sidecar *sc)
+void floating_ips_observe_use(struct floating_ips *f)
 {
-    const struct floating_ip_list ips = config_floating_ips(&sc->config->floating_ip);
+    const struct floating_ip_list ips = config_floating_ips(&f->ctx->config->floating_ip);
     char list[FLOATING_IPS_TEXT_SIZE] = "";
 
     for (size_t i = 0; i < ips.count; i++)
-        if (is_in_use(sc, &ips.list[i].address))
+        if (is_in_use(f, &ips.list[i].address))
             wordlist_add(list, sizeof list, ADDRESS_TEXT(&ips.list[i].address));
-    if (used_ips_set(&sc->floating_ips.used, list))
-        give_order(sc, sc->floating_ips.order.task);
+    if (used_ips_set(&f->used, list))
+        give_order(f, f->order.task);
 }
 
 bool floating_ips_is_decided(const struct floating_ips *f, const struct address *a)
@@ -97,16 +92,16 @@ bool floating_ips_is_decided(const struct floating_ips *f, const struct address 
     return used_ips_has(&f->used, a) || (reported && !reported->undecided);
 }
 
-bool floating_ips_seek_kept(struct sidecar *sc, const char *target)
+bool floating_ips_seek_kept(struct floating_ips *f, const char *target)
 {
-    struct floating_ips *f = &sc->floating_ips;
     char theirs[FLOATING_IPS_TEXT_SIZE] = "";
 
-    for (size_t i = 0; i < sc->lease.peer_count; i++) {
-        const struct rows_member *m = other_member(sc, i);
+    for (size_t i = 0; i < f->ctx->lease->peer_count; i++) {
+        const struct rows_member *m = other_member(f, i);
 
-        if (m && (target[0] ? strcmp(target, m->member.name) == 0
-                            : takeover_judge_peer(&sc->lease, m, OCCASION_STEP_DOWN, true) == TAKEOVER_READY))
+        if (m &&
+            (target[0] ? strcmp(target, m->member.name) == 0
+                       : takeover_judge_peer(f->ctx->lease, m, OCCASION_STEP_DOWN, true) == TAKEOVER_READY))
             member_detail_list_addresses(&m->detail, theirs, sizeof theirs);
     }
     f->order.sought[0] = '\0';
@@ -116,8 +111,8 @@ bool floating_ips_seek_kept(struct sidecar *sc, const char *target)
     if (!f->order.sought[0])
         return false;
     if (!f->keeper)
-        start_keeper(sc); /* if this fails, the request times out */
-    give_order(sc, f->order.task);
+        start_keeper(f); /* if this fails, the request times out */
+    give_order(f, f->order.task);
     return true;
 }
 
@@ -126,24 +121,23 @@ const struct problem *floating_ips_kept(const struct floating_ips *f)
     return f->report.order_id == f->order.id ? &f->report.kept : NULL;
 }
 
-int floating_ips_init(struct sidecar *sc)
+int floating_ips_init(struct floating_ips *f)
 {
     struct address left[OWNED_MAX];
 
-    used_ips_load(&sc->floating_ips.used, sc->config, wordlist_has(sc->refusal.options, "floating_ip"));
-    sc->floating_ips.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = sc->floating_ips.fd < 0 ? -errno : 0;
+    used_ips_load(&f->used, f->ctx->config, wordlist_has(f->refusal.options, "floating_ip"));
+    f->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = f->fd < 0 ? -errno : 0;
 
-    if (r == 0 && (sc->config->floating_ip.count > 0 || owned_list(sc->config->run_dir, left) != 0))
-        r = start_keeper(sc);
-    give_order(sc, IP_KEEPER_KEEP);
+    if (r == 0 && (f->ctx->config->floating_ip.count > 0 || owned_list(f->ctx->config->run_dir, left) != 0))
+        r = start_keeper(f);
+    give_order(f, IP_KEEPER_KEEP);
     return r;
 }
 
-void floating_ips_reload(struct sidecar *sc)
+void floating_ips_reload(struct floating_ips *f)
 {
-    struct floating_ips *f = &sc->floating_ips;
-    int r = f->keeper || sc->config->floating_ip.count == 0 ? 0 : start_keeper(sc);
+    int r = f->keeper || f->ctx->config->floating_ip.count == 0 ? 0 : start_keeper(f);
 
     if (r < 0) {
         problem_set(&f->report.problem,
@@ -152,34 +146,34 @@ void floating_ips_reload(struct sidecar *sc)
                     strerror(-r));
         eventfd_write(f->fd, 1);
     }
-    floating_ips_observe_use(sc);
-    give_order(sc, f->order.task);
+    floating_ips_observe_use(f);
+    give_order(f, f->order.task);
 }
 
 /*
  * Tells the thread that adds the addresses that this member leads. That cannot be tied to the promote hook,
  * which does not run if the sidecar takes over a running controller.
  */
-void floating_ips_update(struct sidecar *sc)
+void floating_ips_update(struct floating_ips *f)
 {
-    if (sc->lease.role == LEASE_LEADER && sc->floating_ips.order.task != IP_KEEPER_LEAD)
-        give_order(sc, IP_KEEPER_LEAD);
+    if (f->ctx->lease->role == LEASE_LEADER && f->order.task != IP_KEEPER_LEAD)
+        give_order(f, IP_KEEPER_LEAD);
 }
 
-static void log_network(const struct sidecar *sc, const struct uplink_report *before)
+static void log_network(const struct floating_ips *f, const struct uplink_report *before)
 {
-    const struct uplink_report *now = &sc->floating_ips.report.network;
+    const struct uplink_report *now = &f->report.network;
 
     if (now->silent & ~before->silent)
         log_warning("network", "No neighbour answers in the network of a floating IP",
                     advise("{list} shows whether the other members are answered"), "lease=%s neighbours=%s",
-                    sc->config->name, LOG_QUOTE(now->neighbours));
+                    f->ctx->config->name, LOG_QUOTE(now->neighbours));
     else if (before->silent != 0 && now->silent == 0)
         log_info("network", "No network of a floating IP is silent any more", NULL, "lease=%s",
-                 sc->config->name);
+                 f->ctx->config->name);
     if (now->conflict[0] && !before->conflict[0])
         log_error("network", "Another machine answers for a floating IP. This member keeps it",
-                  "Remove the address from that machine", "lease=%s conflict=%s", sc->config->name,
+                  "Remove the address from that machine", "lease=%s conflict=%s", f->ctx->config->name,
                   LOG_QUOTE(now->conflict));
 }
 
@@ -193,21 +187,20 @@ static bool ranks_before(const struct lease_member *a, const struct lease_member
  * Finds the best-ranked follower that can lead, and gets answers in a floating IP's network where we do not.
  * Returns NULL if no follower fits.
  */
-static const struct rows_member *find_answered_follower(const struct sidecar *sc)
+static const struct rows_member *find_answered_follower(const struct floating_ips *f)
 {
-    const struct lease *l = &sc->lease;
+    const struct lease *l = f->ctx->lease;
     const struct rows_member *best = NULL;
 
-    if (l->role != LEASE_LEADER || l->handover.active || sc->floating_ips.report.network.silent == 0)
+    if (l->role != LEASE_LEADER || l->handover.active || f->report.network.silent == 0)
         return NULL;
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct rows_member *m = client_member_info(sc->client, p->member.name);
+        const struct rows_member *m = client_member_info(f->ctx->client, p->member.name);
 
         if (m && rows_member_has_role(m, "follower") &&
             takeover_judge_peer(l, m, OCCASION_AT_ONCE, true) == TAKEOVER_READY &&
             (!best || ranks_before(&m->member, &best->member)) && !(m->differs & 1U << SETTING_ADDRESSES) &&
-            uplink_is_better(sc->floating_ips.report.network.silent, m->detail.network.answered,
-                             m->detail.network.silent))
+            uplink_is_better(f->report.network.silent, m->detail.network.answered, m->detail.network.silent))
             best = m;
     }
     return best;
@@ -218,36 +211,34 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
  * while we do not add an address because another machine answers for it: that machine may be the leader,
  * which has just added it.
  */
-bool floating_ips_needs_members(const struct sidecar *sc)
+bool floating_ips_needs_members(const struct floating_ips *f)
 {
-    return find_answered_follower(sc) != NULL || sc->floating_ips.report.why_withheld.text[0];
+    return find_answered_follower(f) != NULL || f->report.why_withheld.text[0];
 }
 
-void floating_ips_compare_networks(struct sidecar *sc)
+void floating_ips_compare_networks(struct floating_ips *f)
 {
-    struct floating_ips *f = &sc->floating_ips;
-    const struct rows_member *m = find_answered_follower(sc);
+    const struct rows_member *m = find_answered_follower(f);
     const struct uplink_comparison comparison = {.now_ns = clocks_boot_ns(),
                                                  .round = f->report.network.silent_rounds,
                                                  .follower = m ? hash_text(m->member.name) : 0,
                                                  .heartbeat = m ? m->member.heartbeat : 0,
-                                                 .blocked = lease_hold_left_ns(&sc->lease) != 0 ||
-                                                            lease_stalled(&sc->lease)};
+                                                 .blocked = lease_hold_left_ns(f->ctx->lease) != 0 ||
+                                                            lease_stalled(f->ctx->lease)};
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_ADDRESS}};
 
     if (!uplink_move_decide(&f->move, &comparison) || !m)
         return;
     log_warning("network", "The neighbours answer another member, but not this one. It hands over",
-                "Check this host's switch and its uplink", "lease=%s neighbours=%s to=%s", sc->config->name,
-                LOG_QUOTE(f->report.network.neighbours), m->member.name);
+                "Check this host's switch and its uplink", "lease=%s neighbours=%s to=%s",
+                f->ctx->config->name, LOG_QUOTE(f->report.network.neighbours), m->member.name);
     strcpy(e.request.target, m->member.name);
-    event_queue_push(&sc->events, &e);
+    event_queue_push(&f->ctx->events, &e);
 }
 
-void floating_ips_take_report(struct sidecar *sc)
+void floating_ips_take_report(struct floating_ips *f)
 {
-    struct floating_ips *f = &sc->floating_ips;
     bool was_lost = f->report.lost && f->report.problem.text[0];
     const struct uplink_report network = f->report.network;
     const struct problem withheld = f->report.why_withheld;
@@ -256,33 +247,31 @@ void floating_ips_take_report(struct sidecar *sc)
     eventfd_read(f->fd, &count);
     if (f->keeper)
         ip_keeper_get_report(f->keeper, &f->report);
-    sc->status_due = true;
-    log_network(sc, &network);
+    f->ctx->status_due = true;
+    log_network(f, &network);
     if (f->report.why_withheld.text[0] && strcmp(f->report.why_withheld.text, withheld.text) != 0)
         log_warning("floating-ip", "A new floating IP is withheld. This member checks it again by itself",
-                    f->report.why_withheld.remedy, "lease=%s why=%s", sc->config->name,
+                    f->report.why_withheld.remedy, "lease=%s why=%s", f->ctx->config->name,
                     LOG_QUOTE(f->report.why_withheld.text));
-    floating_ips_observe_use(sc);
+    floating_ips_observe_use(f);
     if (f->report.network.silent == 0)
         f->move.first.follower = 0;
     if (!f->report.lost) {
         f->lost_since_ns = 0;
         f->lost_for_good = false;
-    } else if (!was_lost && f->report.problem.text[0] && sc->lease.role == LEASE_LEADER) {
+    } else if (!was_lost && f->report.problem.text[0] && f->ctx->lease->role == LEASE_LEADER) {
         log_error("floating-ip",
                   "A floating IP cannot be restored. If that lasts, and another member can lead, "
                   "this member hands over",
-                  f->report.problem.remedy, "lease=%s why=%s", sc->config->name,
+                  f->report.problem.remedy, "lease=%s why=%s", f->ctx->config->name,
                   LOG_QUOTE(f->report.problem.text));
     }
 }
 
-enum floating_ips_result floating_ips_add(struct sidecar *sc)
+enum floating_ips_result floating_ips_add(struct floating_ips *f)
 {
-    const struct floating_ips *f = &sc->floating_ips;
-
     if (f->order.task != IP_KEEPER_START)
-        give_order(sc, IP_KEEPER_START);
+        give_order(f, IP_KEEPER_START);
     if (!f->keeper)
         return f->order.ips.count == 0 ? FLOATING_IPS_DONE : FLOATING_IPS_FAILED;
     if (f->report.order_id != f->order.id)
@@ -292,12 +281,10 @@ enum floating_ips_result floating_ips_add(struct sidecar *sc)
     return f->report.problem.text[0] ? FLOATING_IPS_FAILED : FLOATING_IPS_PENDING;
 }
 
-bool floating_ips_remove(struct sidecar *sc)
+bool floating_ips_remove(struct floating_ips *f)
 {
-    const struct floating_ips *f = &sc->floating_ips;
-
     if (f->order.task != IP_KEEPER_REMOVE)
-        give_order(sc, IP_KEEPER_REMOVE);
+        give_order(f, IP_KEEPER_REMOVE);
     return !f->keeper || (f->report.order_id == f->order.id && f->report.done);
 }
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -13,29 +12,26 @@
 
 static void *track_thread(void *userdata)
 {
-    const struct sidecar *sc = userdata;
+    const struct tracking *t = userdata;
 
-    track_units(sc->config->track_unit, sc->tracking.fds[1]);
+    track_units(t->ctx->config->track_unit, t->fds[1]);
     return NULL;
 }
 
-static void log_change(const struct sidecar *sc)
+static void log_change(const struct tracking *t)
 {
-    const struct tracking *t = &sc->tracking;
-
     if (t->down)
         log_warning(
             "tracked-unit",
             "A tracked unit is down. This member is not eligible, and hands over if another one is ready",
-            t->problem.remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(t->problem.text));
+            t->problem.remedy, "lease=%s why=%s", t->ctx->config->name, LOG_QUOTE(t->problem.text));
     else
-        log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", sc->config->name);
+        log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", t->ctx->config->name);
 }
 
 static void take_report(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct tracking *t = &sc->tracking;
+    struct tracking *t = userdata;
     const struct track_report *r = &t->report;
     bool was_down = t->down;
 
@@ -47,11 +43,11 @@ static void take_report(void *userdata)
             t->since_ns = clocks_boot_ns();
     }
     uint64_t grace_ns =
-        r->state == TRACK_DOWN ? 0 : clocks_until_ns(t->since_ns + sc->config->track_grace_ns);
+        r->state == TRACK_DOWN ? 0 : clocks_until_ns(t->since_ns + t->ctx->config->track_grace_ns);
 
     t->down = r->state != TRACK_UP && grace_ns == 0;
     if (r->state != TRACK_UP && !t->down)
-        loop_set_timer(sc->loop, TIMER_TRACKING, grace_ns, take_report, sc);
+        loop_set_timer(t->ctx->loop, TIMER_TRACKING, grace_ns, take_report, t);
     t->problem = (struct problem){};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
         problem_set(&t->problem, "the tracked unit %s %s\n%s", r->unit, r->how,
@@ -60,21 +56,19 @@ static void take_report(void *userdata)
                         : FORMAT(PROBLEM_TEXT_SIZE,
                                  "see systemctl status %s, and start it: galera-lease never does", r->unit));
     if (t->down != was_down)
-        log_change(sc);
-    condition_set_each(sc, CONDITION_TRACKED_UNIT, &t->problem, !r->leased);
-    condition_set_each(sc, CONDITION_OTHER_LEASE, &t->problem, r->leased);
+        log_change(t);
+    condition_set_each(t->ctx, CONDITION_TRACKED_UNIT, &t->problem, !r->leased);
+    condition_set_each(t->ctx, CONDITION_OTHER_LEASE, &t->problem, r->leased);
 }
 
-int tracking_start(struct sidecar *sc)
+int tracking_start(struct tracking *t)
 {
-    struct tracking *t = &sc->tracking;
-
-    if (!sc->config->track_unit[0])
+    if (!t->ctx->config->track_unit[0])
         return 0;
-    *t = (struct tracking){.unchecked = true};
+    t->unchecked = true;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, t->fds) < 0)
         return -errno;
-    int r = loop_watch(sc->loop, t->fds[0], take_report, sc);
+    int r = loop_watch(t->ctx->loop, t->fds[0], take_report, t);
 
-    return r < 0 ? r : thread_start_detached(track_thread, sc, STACK_SIZE);
+    return r < 0 ? r : thread_start_detached(track_thread, t, STACK_SIZE);
 }

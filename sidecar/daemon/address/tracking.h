@@ -9,11 +9,12 @@
  * starts or stops it.
  */
 #include "controller/systemd/track.h"
+#include "daemon/context.h"
 #include "util/problem.h"
 
-struct sidecar;
-
 struct tracking {
+    struct context *ctx;
+
     int fds[2]; /* a socket pair: our end, and the thread's */
     struct track_report report;
     uint64_t since_ns;      /* since when a unit is not up; 0: all are up */
@@ -22,7 +23,7 @@ struct tracking {
     struct problem problem; /* why this member cannot be elected */
 };
 
-int tracking_start(struct sidecar *sidecar); /* 0 or -errno */
+int tracking_start(struct tracking *tracking); /* 0 or -errno */
 
 /* ---------------------------------------------------------------- accessors for other files */
 

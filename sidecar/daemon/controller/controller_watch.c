@@ -7,8 +7,6 @@
 #include "controller/proc/pidref.h"
 #include "controller/process.h"
 #include "daemon/controller/guardian.h"
-#include "daemon/event_queue.h"
-#include "daemon/sidecar.h"
 #include "util/cleanup.h"
 #include "util/log.h"
 #include "util/macro.h"
@@ -18,10 +16,10 @@
 
 static void close_tree(struct watched_tree *t)
 {
-    struct sidecar *sc = t->sidecar;
+    struct controller_watch *w = t->watch;
 
     if (t->child.pidfd >= 0)
-        loop_unwatch(sc->loop, t->child.pidfd);
+        loop_unwatch(w->ctx->loop, t->child.pidfd);
     if (t->child.pid > 0)
         waitpid(t->child.pid, NULL, WNOHANG);
     const int fds[] = {t->child.pidfd, t->child.report_fd};
@@ -29,27 +27,27 @@ static void close_tree(struct watched_tree *t)
     for (unsigned i = 0; i < ARRAY_SIZE(fds); i++)
         if (fds[i] >= 0)
             close(fds[i]);
-    *t = (struct watched_tree){.sidecar = sc, .child = CHILD_NONE};
+    *t = (struct watched_tree){.watch = w, .child = CHILD_NONE};
 }
 
-void controller_watch_record_exit(const struct sidecar *sc)
+void controller_watch_record_exit(const struct controller_watch *w)
 {
     char text[64];
 
-    if (sc->lease.role == LEASE_LEADER && !guardian_is_fencing(&sc->guardian) &&
-        process_format_exit(sc->config->run_dir, text, sizeof text))
-        controller_record_exit(sc->config->run_dir, guardian_epoch(&sc->guardian), text);
+    if (w->ctx->lease->role == LEASE_LEADER && !guardian_is_fencing(w->uses.guardian) &&
+        process_format_exit(w->ctx->config->run_dir, text, sizeof text))
+        controller_record_exit(w->ctx->config->run_dir, guardian_epoch(w->uses.guardian), text);
 }
 
-static void queue_part_ended(struct sidecar *sc)
+static void queue_part_ended(struct controller_watch *w)
 {
     struct lease_event e = {.type = LEASE_EVENT_PART_ENDED,
-                            .ended = {.parts_left = controller_watch_any_left(sc)}};
+                            .ended = {.parts_left = controller_watch_any_left(w)}};
 
-    e.ended.dead = process_main_died(sc->config->run_dir);
+    e.ended.dead = process_main_died(w->ctx->config->run_dir);
     if (e.ended.dead || !e.ended.parts_left)
-        controller_watch_record_exit(sc);
-    event_queue_push(&sc->events, &e);
+        controller_watch_record_exit(w);
+    event_queue_push(&w->ctx->events, &e);
 }
 
 static void on_tree_end(void *userdata)
@@ -57,21 +55,21 @@ static void on_tree_end(void *userdata)
     struct watched_tree *t = userdata;
 
     close_tree(t);
-    queue_part_ended(t->sidecar);
+    queue_part_ended(t->watch);
 }
 
 static void watch_tree(struct watched_tree *t)
 {
-    loop_watch(t->sidecar->loop, t->child.pidfd, on_tree_end, t);
+    loop_watch(t->watch->ctx->loop, t->child.pidfd, on_tree_end, t);
 }
 
 /* Watches a process tree that the previous sidecar started. */
-static void adopt_tree(struct sidecar *sc, unsigned part)
+static void adopt_tree(struct controller_watch *w, unsigned part)
 {
-    struct watched_tree *t = &sc->controller.trees[part];
+    struct watched_tree *t = &w->trees[part];
     struct tree tree;
 
-    if (tree_probe(sc->config->run_dir, part, &tree) != TREE_RUNNING)
+    if (tree_probe(w->ctx->config->run_dir, part, &tree) != TREE_RUNNING)
         return;
     t->child.pidfd = pidref_open_pid(pidref_pid(tree.outer));
     if (t->child.pidfd < 0)
@@ -80,15 +78,15 @@ static void adopt_tree(struct sidecar *sc, unsigned part)
     t->outer = tree.outer;
     watch_tree(t);
     log_info("controller", "The controller of the previous sidecar still runs", NULL,
-             "lease=%s supervisor=%d", sc->config->name, (int)pidref_pid(tree.supervisor));
+             "lease=%s supervisor=%d", w->ctx->config->name, (int)pidref_pid(tree.supervisor));
 }
 
-static void unwatch_main(struct sidecar *sc)
+static void unwatch_main(struct controller_watch *w)
 {
-    if (sc->controller.main_fd < 0)
+    if (w->main_fd < 0)
         return;
-    loop_unwatch(sc->loop, sc->controller.main_fd);
-    close(steal_fd(&sc->controller.main_fd));
+    loop_unwatch(w->ctx->loop, w->main_fd);
+    close(steal_fd(&w->main_fd));
 }
 
 /*
@@ -97,40 +95,40 @@ static void unwatch_main(struct sidecar *sc)
  */
 static void watch_main(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    uint64_t main_ref = process_read_main(sc->config->run_dir);
+    struct controller_watch *w = userdata;
+    uint64_t main_ref = process_read_main(w->ctx->config->run_dir);
 
-    unwatch_main(sc);
+    unwatch_main(w);
     _cleanup_(closep) int fd = pidref_open(main_ref);
 
-    if (fd >= 0 && pidref_alive(main_ref) && loop_watch(sc->loop, fd, watch_main, sc) >= 0) {
-        sc->controller.main_fd = steal_fd(&fd);
-    } else if (process_main_died(sc->config->run_dir)) {
+    if (fd >= 0 && pidref_alive(main_ref) && loop_watch(w->ctx->loop, fd, watch_main, w) >= 0) {
+        w->main_fd = steal_fd(&fd);
+    } else if (process_main_died(w->ctx->config->run_dir)) {
         /* Repeat the report later: the core ignores it until this member leads. */
-        loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, sc);
-        queue_part_ended(sc);
-    } else if ((fd >= 0 || process_read_main(sc->config->run_dir) != main_ref) &&
-               controller_watch_any_left(sc)) {
-        loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, sc);
+        loop_set_timer(w->ctx->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, w);
+        queue_part_ended(w);
+    } else if ((fd >= 0 || process_read_main(w->ctx->config->run_dir) != main_ref) &&
+               controller_watch_any_left(w)) {
+        loop_set_timer(w->ctx->loop, TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, w);
     }
 }
 
-void controller_watch_init(struct sidecar *sc)
+void controller_watch_init(struct controller_watch *w)
 {
-    sc->controller.main_fd = -1;
+    w->main_fd = -1;
     for (unsigned i = 0; i < TREE_MAX; i++) {
-        sc->controller.trees[i] = (struct watched_tree){.sidecar = sc, .child = CHILD_NONE};
-        adopt_tree(sc, i);
+        w->trees[i] = (struct watched_tree){.watch = w, .child = CHILD_NONE};
+        adopt_tree(w, i);
     }
-    loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, 0, watch_main, sc);
+    loop_set_timer(w->ctx->loop, TIMER_MAIN_PROCESS, 0, watch_main, w);
 }
 
-void controller_watch_reset(struct sidecar *sc)
+void controller_watch_reset(struct controller_watch *w)
 {
     for (unsigned i = 0; i < TREE_MAX; i++)
-        close_tree(&sc->controller.trees[i]);
-    tree_remove_records(sc->config->run_dir);
-    unwatch_main(sc);
+        close_tree(&w->trees[i]);
+    tree_remove_records(w->ctx->config->run_dir);
+    unwatch_main(w);
 }
 
 /*
@@ -139,19 +137,19 @@ void controller_watch_reset(struct sidecar *sc)
  */
 static void watch_main_or_queue_end(void *userdata)
 {
-    struct sidecar *sc = userdata;
+    struct controller_watch *w = userdata;
 
-    if (command_read_start(sc->config->run_dir).tree.exit != TREE_EXIT_NONE &&
-        !process_main_died(sc->config->run_dir))
-        queue_part_ended(sc);
+    if (command_read_start(w->ctx->config->run_dir).tree.exit != TREE_EXIT_NONE &&
+        !process_main_died(w->ctx->config->run_dir))
+        queue_part_ended(w);
     else
-        watch_main(sc);
+        watch_main(w);
 }
 
-void controller_watch_take_trees(struct sidecar *sc, struct hook_run *run)
+void controller_watch_take_trees(struct controller_watch *w, struct hook_run *run)
 {
     for (unsigned i = 0; i < TREE_MAX; i++) {
-        struct watched_tree *t = &sc->controller.trees[i];
+        struct watched_tree *t = &w->trees[i];
 
         if (run->trees[i].pid <= 0)
             continue;
@@ -160,23 +158,23 @@ void controller_watch_take_trees(struct sidecar *sc, struct hook_run *run)
         t->outer = pidref_from_pid(t->child.pid);
         watch_tree(t);
     }
-    loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, 0, watch_main_or_queue_end, sc);
+    loop_set_timer(w->ctx->loop, TIMER_MAIN_PROCESS, 0, watch_main_or_queue_end, w);
 }
 
-struct controller_ref controller_watch_ref(const struct sidecar *sc)
+struct controller_ref controller_watch_ref(const struct controller_watch *w)
 {
-    struct controller_ref ref = {
-        .run_dir = sc->config->run_dir, .lease = sc->config->name, .cgroup = sc->cgroups.controller};
+    struct controller_ref ref = {.run_dir = w->ctx->config->run_dir,
+                                 .lease = w->ctx->config->name,
+                                 .cgroup = w->ctx->cgroups.controller};
 
     for (unsigned i = 0; i < TREE_MAX; i++)
-        ref.trees[i] = (struct tree){.supervisor = sc->controller.trees[i].child.supervisor,
-                                     .outer = sc->controller.trees[i].outer};
+        ref.trees[i] = (struct tree){.supervisor = w->trees[i].child.supervisor, .outer = w->trees[i].outer};
     return ref;
 }
 
-bool controller_watch_any_left(const struct sidecar *sc)
+bool controller_watch_any_left(const struct controller_watch *w)
 {
-    struct controller_ref ref = controller_watch_ref(sc);
+    struct controller_ref ref = controller_watch_ref(w);
 
     return controller_probe(&ref) != CONTROLLER_STOPPED;
 }

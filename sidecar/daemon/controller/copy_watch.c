@@ -1,6 +1,5 @@
 #include "daemon/controller/copy_watch.h"
 
-#include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +10,6 @@
 #include "controller/proc/pidref.h"
 #include "daemon/controller/escapes.h"
 #include "daemon/controller/starts.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -27,80 +25,44 @@
  */
 #define REPORT_AGE_MS 3000
 
-struct origins {
-    size_t count;
-    uint64_t list[COPIES_MAX];
-};
-
-/*
- * A copy whose alarm may be open. An acknowledgement accepts the copy only if it comes while that still runs.
- * After its end it only says that the operator has seen the alarm.
- */
-struct suspect {
-    struct sidecar *sidecar;
-    uint64_t origin; /* 0: this entry is free */
-    int fd; /* its pidfd; -1: it has ended, and the next read of the alarms is the last that counts */
-    bool alarm_seen;
-};
-
-struct copy_watch {
-    /* The thread owns these while `busy` is set. */
-    struct copy_search search;
-    const struct hook_scripts *scripts;
-    struct origins to_store;
-    int error;
-    bool lacks_pid_directory;
-    atomic_bool busy;
-
-    unsigned ticks; /* seconds since the last search began */
-    bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
-    bool has_result;
-    pid_t alarmed_pid;
-    struct copies reported;
-    struct suspect suspects[COPIES_MAX];
-    struct origins acknowledged; /* the next search stores them */
-};
-
 /* ---------------------------------------------------------------- acknowledgements */
 
-static void unwatch(struct suspect *s)
+static void unwatch(struct copy_suspect *s)
 {
     if (s->fd >= 0)
-        loop_unwatch(s->sidecar->loop, s->fd);
+        loop_unwatch(s->ctx->loop, s->fd);
     closep(&s->fd);
     s->fd = -1;
 }
 
 static void on_suspect_end(void *userdata)
 {
-    struct suspect *s = userdata;
+    struct copy_suspect *s = userdata;
 
     unwatch(s);
-    if (!s->alarm_seen || client_read_alarms(s->sidecar->client) < 0)
+    if (!s->alarm_seen || client_read_alarms(s->ctx->client) < 0)
         s->origin = 0;
 }
 
-static void watch_suspect(struct sidecar *sc, const struct copy *c)
+static void watch_suspect(struct copy_watch *w, const struct copy *c)
 {
-    struct suspect *s = sc->copy_watch->suspects, *last = s + COPIES_MAX - 1;
+    struct copy_suspect *s = w->suspects, *last = s + COPIES_MAX - 1;
 
     while (s < last && s->origin != 0)
         s++;
     if (s->origin != 0 || c->origin == 0)
         return;
-    *s = (struct suspect){sc, .fd = pidref_open(c->process)};
-    if (s->fd >= 0 && loop_watch(sc->loop, s->fd, on_suspect_end, s) >= 0)
+    *s = (struct copy_suspect){w->ctx, .fd = pidref_open(c->process)};
+    if (s->fd >= 0 && loop_watch(w->ctx->loop, s->fd, on_suspect_end, s) >= 0)
         s->origin = c->origin;
     else
         closep(&s->fd);
 }
 
-void copy_watch_observe_alarms(struct sidecar *sc, const struct open_alarms *alarms)
+void copy_watch_observe_alarms(struct copy_watch *w, const struct open_alarms *alarms)
 {
-    struct copy_watch *w = sc->copy_watch;
-
-    for (size_t i = 0; w && i < COPIES_MAX; i++) {
-        struct suspect *s = &w->suspects[i];
+    for (size_t i = 0; i < COPIES_MAX; i++) {
+        struct copy_suspect *s = &w->suspects[i];
         bool is_open = alarms && open_alarms_have(alarms, "rogue");
         bool is_accepted = alarms && s->alarm_seen && !is_open;
 
@@ -142,17 +104,20 @@ static void *search_thread(void *userdata)
     return NULL;
 }
 
-static bool may_be_untracked(const struct sidecar *sc)
+static bool is_wanted(const struct copy_watch *w)
 {
-    return sc->copy_watch->adopts || (config_has_own_fence(sc->config) && sc->lease.role != LEASE_FOLLOWER);
+    return config_driver(w->ctx->config)->finds_copies;
 }
 
-static void start_pass(struct sidecar *sc)
+static bool may_be_untracked(const struct copy_watch *w)
 {
-    struct copy_watch *w = sc->copy_watch;
+    return w->adopts || (config_has_own_fence(w->ctx->config) && w->ctx->lease->role != LEASE_FOLLOWER);
+}
 
+static void start_pass(struct copy_watch *w)
+{
     w->ticks = 0;
-    w->search.may_be_untracked = may_be_untracked(sc);
+    w->search.may_be_untracked = may_be_untracked(w);
     w->to_store = w->acknowledged;
     w->acknowledged.count = 0;
     w->has_result = true;
@@ -165,9 +130,8 @@ static void start_pass(struct sidecar *sc)
     }
 }
 
-static void report_copies(struct sidecar *sc)
+static void report_copies(struct copy_watch *w)
 {
-    struct copy_watch *w = sc->copy_watch;
     const struct copies *found = &w->search.found;
     struct copies now = {};
 
@@ -178,92 +142,83 @@ static void report_copies(struct sidecar *sc)
         if (copies_contain(&w->reported, c->process) || pidref_pid(c->process) == w->alarmed_pid ||
             is_acknowledged(w, c))
             continue;
-        escapes_report_copy(sc, c->text);
-        watch_suspect(sc, c);
+        escapes_report_copy(w->uses.escapes, c->text);
+        watch_suspect(w, c);
     }
     w->reported = now;
     if (now.count == 0)
-        condition_clear(sc, CONDITION_ROGUE);
+        condition_clear(w->ctx, CONDITION_ROGUE);
     else
-        condition_set(sc, CONDITION_ROGUE,
+        condition_set(w->ctx, CONDITION_ROGUE,
                       FORMAT(PROBLEM_TEXT_SIZE, "%s%s", now.list[now.count - 1].text,
                              now.count > 1 ? FORMAT(32, ", and %zu more", now.count - 1) : ""),
                       advise(COPIES_REMEDY));
 }
 
-static void take_result(struct sidecar *sc)
+static void take_result(struct copy_watch *w)
 {
-    struct copy_watch *w = sc->copy_watch;
-
     if (!w->has_result)
         return;
     w->has_result = false;
     /* Drop the result if our role changed during the search: it may list our own new daemon as a copy. */
-    if (may_be_untracked(sc) && !w->search.may_be_untracked) {
+    if (may_be_untracked(w) && !w->search.may_be_untracked) {
         w->search.found = w->reported;
         w->search.known_digest = 0;
     }
-    report_copies(sc);
+    report_copies(w);
     if (w->lacks_pid_directory)
         condition_set(
-            sc, CONDITION_PID_DIRECTORY, PID_FILE_DIRECTORY(w->search.pid_file),
+            w->ctx, CONDITION_PID_DIRECTORY, PID_FILE_DIRECTORY(w->search.pid_file),
             "name that user in the option pid_dir_owner, and restart the sidecar. Or make the directory "
             "once: the sidecar then remembers its owner");
     else
-        condition_clear(sc, CONDITION_PID_DIRECTORY);
+        condition_clear(w->ctx, CONDITION_PID_DIRECTORY);
     if (w->error < 0)
-        condition_set(sc, CONDITION_COPY_SEARCH, strerror(-w->error),
+        condition_set(w->ctx, CONDITION_COPY_SEARCH, strerror(-w->error),
                       "check the memory and the limits of its sidecar");
     else
-        condition_clear(sc, CONDITION_COPY_SEARCH);
+        condition_clear(w->ctx, CONDITION_COPY_SEARCH);
 }
 
-void copy_watch_tick(struct sidecar *sc)
+void copy_watch_tick(struct copy_watch *w)
 {
-    struct copy_watch *w = sc->copy_watch;
-
-    if (!w)
+    if (!is_wanted(w))
         return;
-    w->adopts = w->adopts && sc->lease.role != LEASE_FOLLOWER && !starts_promote_ran(&sc->starts);
+    w->adopts = w->adopts && w->ctx->lease->role != LEASE_FOLLOWER && !starts_promote_ran(w->uses.starts);
     w->ticks++;
     if (w->busy) {
         if (w->ticks == HANG_TICKS)
-            condition_set(sc, CONDITION_COPY_SEARCH, "the search hangs",
+            condition_set(w->ctx, CONDITION_COPY_SEARCH, "the search hangs",
                           "look for a process, a mount or a name service that hangs on that host");
         return;
     }
-    take_result(sc);
+    take_result(w);
     if (w->ticks >= TICKS_PER_PASS)
-        start_pass(sc);
+        start_pass(w);
 }
 
-void copy_watch_search_now(struct sidecar *sc)
+void copy_watch_search_now(struct copy_watch *w)
 {
-    if (sc->copy_watch && !sc->copy_watch->busy) {
-        take_result(sc);
-        start_pass(sc);
+    if (is_wanted(w) && !w->busy) {
+        take_result(w);
+        start_pass(w);
     }
 }
 
-void copy_watch_note_alarm(struct sidecar *sc, const char *text)
+void copy_watch_note_alarm(struct copy_watch *w, const char *text)
 {
-    if (sc->copy_watch && sscanf(text, "process %d", &sc->copy_watch->alarmed_pid) != 1)
-        sc->copy_watch->alarmed_pid = 0;
+    if (sscanf(text, "process %d", &w->alarmed_pid) != 1)
+        w->alarmed_pid = 0;
 }
 
-int copy_watch_init(struct sidecar *sc, bool adopts)
+void copy_watch_init(struct copy_watch *w, bool adopts)
 {
-    const struct config *c = sc->config;
+    const struct config *c = w->ctx->config;
 
-    if (!config_driver(c)->finds_copies)
-        return 0;
-    sc->copy_watch = calloc(1, sizeof *sc->copy_watch); /* never freed: a thread may hang */
-    if (!sc->copy_watch)
-        return -ENOMEM;
-    sc->copy_watch->search =
-        (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir};
-    sc->copy_watch->scripts = &c->scripts;
-    sc->copy_watch->adopts = adopts;
-    start_pass(sc);
-    return 0;
+    if (!is_wanted(w))
+        return;
+    w->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir};
+    w->scripts = &c->scripts;
+    w->adopts = adopts;
+    start_pass(w);
 }

@@ -7,28 +7,68 @@
  *
  * All functions run in the event loop's thread. Each search has a thread of its own.
  */
+#include <stdatomic.h>
 
-struct open_alarms;
-struct sidecar;
-struct copy_watch;
+#include "controller/copies.h"
+#include "daemon/context.h"
+
+struct copy_origins {
+    size_t count;
+    uint64_t list[COPIES_MAX];
+};
+
+/*
+ * A copy whose alarm may be open. An acknowledgement accepts the copy only if it comes while that still runs.
+ * After its end it only says that the operator has seen the alarm.
+ */
+struct copy_suspect {
+    struct context *ctx;
+    uint64_t origin; /* 0: this entry is free */
+    int fd; /* its pidfd; -1: it has ended, and the next read of the alarms is the last that counts */
+    bool alarm_seen;
+};
+
+struct copy_watch {
+    struct context *ctx;
+    struct {
+        struct escapes *escapes;
+        const struct starts *starts;
+    } uses;
+
+    /* The thread owns these while `busy` is set. */
+    struct copy_search search;
+    const struct hook_scripts *scripts;
+    struct copy_origins to_store;
+    int error;
+    bool lacks_pid_directory;
+    atomic_bool busy;
+
+    unsigned ticks; /* seconds since the last search began */
+    bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
+    bool has_result;
+    pid_t alarmed_pid;
+    struct copies reported;
+    struct copy_suspect suspects[COPIES_MAX];
+    struct copy_origins acknowledged; /* the next search stores them */
+};
 
 /*
  * Does nothing for other controllers. @adopts: this sidecar was asked to take over a daemon that
  * already runs (R14).
  */
-int copy_watch_init(struct sidecar *sidecar, bool adopts);
+void copy_watch_init(struct copy_watch *watch, bool adopts);
 
 /* Reports the last search's result, and starts the next search when it is due. Call it once a second. */
-void copy_watch_tick(struct sidecar *sidecar);
+void copy_watch_tick(struct copy_watch *watch);
 
 /*
  * Starts a search now, unless one runs. Call when the lease's holder has published a new executable or new
  * arguments of its daemon (R32.10).
  */
-void copy_watch_search_now(struct sidecar *sidecar);
+void copy_watch_search_now(struct copy_watch *watch);
 
 /* Call with the result of each read of the open alarms; NULL: it has failed. */
-void copy_watch_observe_alarms(struct sidecar *sidecar, const struct open_alarms *alarms);
+void copy_watch_observe_alarms(struct copy_watch *watch, const struct open_alarms *alarms);
 
 /* Remembers the process named in the @text of the alarm named "rogue", so that it gets no second alarm. */
-void copy_watch_note_alarm(struct sidecar *sidecar, const char *text);
+void copy_watch_note_alarm(struct copy_watch *watch, const char *text);

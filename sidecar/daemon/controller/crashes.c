@@ -6,7 +6,6 @@
 
 #include "controller/controller.h"
 #include "daemon/history.h"
-#include "daemon/sidecar.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/utf8.h"
@@ -25,21 +24,21 @@ void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, si
     utf8_copy(ret, size, line + prefix_length);
 }
 
-static void report_crash(struct sidecar *sc, uint64_t at_ms)
+static void report_crash(struct crashes *cr, uint64_t at_ms)
 {
-    const char *cause = lease_reason_name(sc->crashes.failed_reason);
+    const char *cause = lease_reason_name(cr->failed_reason);
     char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
     struct statement_event event = {
-        .at_ms = at_ms, .epoch = sc->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
+        .at_ms = at_ms, .epoch = cr->failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
 
-    crashes_read_exit_status(sc->config->run_dir, event.epoch, status, sizeof status);
+    crashes_read_exit_status(cr->ctx->config->run_dir, event.epoch, status, sizeof status);
     snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
     utf8_sanitise(reason); /* a character may have been cut */
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
                 crash_loop_is_clean_exit(status) ? CRASH_LOOP_RECYCLES_HINT : "Read the controller's log",
-                "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s", sc->config->name,
-                sc->config->member, cause, event.epoch, LOG_QUOTE(status[0] ? status : "unknown"));
-    history_add(sc, &event);
+                "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s", cr->ctx->config->name,
+                cr->ctx->config->member, cause, event.epoch, LOG_QUOTE(status[0] ? status : "unknown"));
+    history_add(cr->uses.history, &event);
 }
 
 /*
@@ -54,13 +53,13 @@ static bool is_crash(const struct lease_command *c)
 }
 
 /* The report waits for the confirmed stop, because the exit status may not exist earlier. */
-void crashes_detect_and_report(struct sidecar *sc, const struct lease_command *c, uint64_t at_ms)
+void crashes_detect_and_report(struct crashes *cr, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {
-        sc->crashes.failed_epoch = c->note.epoch;
-        sc->crashes.failed_reason = c->note.reason;
-    } else if (c->note.note == LEASE_NOTE_STOPPED && sc->crashes.failed_epoch != 0) {
-        report_crash(sc, at_ms);
-        sc->crashes.failed_epoch = 0;
+        cr->failed_epoch = c->note.epoch;
+        cr->failed_reason = c->note.reason;
+    } else if (c->note.note == LEASE_NOTE_STOPPED && cr->failed_epoch != 0) {
+        report_crash(cr, at_ms);
+        cr->failed_epoch = 0;
     }
 }

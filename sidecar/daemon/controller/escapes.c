@@ -8,9 +8,6 @@
 #include "controller/process.h"
 #include "controller/unit.h"
 #include "daemon/controller/controller_watch.h"
-#include "daemon/controller/hooks.h"
-#include "daemon/event_queue.h"
-#include "daemon/sidecar.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -38,57 +35,57 @@ static bool needs_no_process(const char *hook, const char *libexec_dir)
  * Does the controller run although no process of its promote hook is left? False for a controller that
  * already ran when we took it over: no promote hook ran, so run_dir has no record of a process tree.
  */
-static bool is_untracked(const struct sidecar *sc)
+static bool is_untracked(const struct escapes *e)
 {
-    const struct config *c = sc->config;
-    const struct controller_ref ref = controller_watch_ref(sc);
+    const struct config *c = e->ctx->config;
+    const struct controller_ref ref = controller_watch_ref(e->uses.controller);
 
-    if (sc->escapes.needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
+    if (e->needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
         return false;
     return !process_running(&ref) && tree_probe_all(c->run_dir) == TREE_STOPPED &&
            !unit_has_record(c->run_dir) && !unit_gate_is_open(c->run_dir);
 }
 
-static void update_untracked(struct sidecar *sc)
+static void update_untracked(struct escapes *e)
 {
-    bool untracked = is_untracked(sc);
+    bool untracked = is_untracked(e);
 
-    if (untracked && !sc->escapes.untracked && !sc->config->controller_untracked)
+    if (untracked && !e->untracked && !e->ctx->config->controller_untracked)
         log_warning("untracked",
                     "The promote hook has left no process. Only the fence hook can stop this controller",
                     "For a systemd unit, use controller_unit. Else prove the fence, and set "
                     "controller_untracked = true",
-                    "lease=%s member=%s", sc->config->name, sc->config->member);
-    sc->escapes.untracked = untracked;
+                    "lease=%s member=%s", e->ctx->config->name, e->ctx->config->member);
+    e->untracked = untracked;
 }
 
 /* ---------------------------------------------------------------- rogues */
 
-void escapes_begin_hook(struct sidecar *sc)
+void escapes_begin_hook(struct escapes *e)
 {
-    sc->escapes.rogue[0] = sc->escapes.notice[0] = '\0';
-    sc->escapes.untracked = sc->escapes.untracked && sc->lease.role == LEASE_LEADER;
+    e->rogue[0] = e->notice[0] = '\0';
+    e->untracked = e->untracked && e->ctx->lease->role == LEASE_LEADER;
 }
 
-void escapes_take_line(struct sidecar *sc, const char *line)
+void escapes_take_line(struct escapes *e, const char *line)
 {
-    if (!config_driver(sc->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
+    if (!config_driver(e->ctx->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
         return;
     if (starts_with(line, SCRIPTS_ROGUE_NOTICE))
-        utf8_copy(sc->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
-    utf8_copy(sc->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
+        utf8_copy(e->rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
+    utf8_copy(e->notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
 }
 
-static void queue_alarm(struct sidecar *sc)
+static void queue_alarm(struct escapes *e)
 {
-    sc->escapes.alarm_due = true;
-    strcpy(sc->escapes.alarm_text, sc->escapes.rogue);
+    e->alarm_due = true;
+    strcpy(e->alarm_text, e->rogue);
 }
 
-void escapes_report_copy(struct sidecar *sc, const char *text)
+void escapes_report_copy(struct escapes *e, const char *text)
 {
-    sc->escapes.alarm_due = sc->escapes.only_reported = true;
-    utf8_copy(sc->escapes.alarm_text, DETAIL_TEXT_SIZE, text);
+    e->alarm_due = e->only_reported = true;
+    utf8_copy(e->alarm_text, DETAIL_TEXT_SIZE, text);
 }
 
 static void on_line(void *userdata, const char *line)
@@ -117,21 +114,20 @@ static bool may_find_rogue(const struct config *c)
            controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) == CONTROLLER_STOPPED;
 }
 
-void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
+void escapes_init(struct escapes *e, const struct lease_saved_state *saved)
 {
-    const struct config *c = sc->config;
+    const struct config *c = e->ctx->config;
     const struct hook_spec spec = {.kind = HOOK_CHECK,
                                    .path = c->check,
-                                   .launcher = sc->launcher_path,
+                                   .launcher = e->ctx->launcher_path,
                                    .page_fd = -1,
                                    .budget_ns = c->timing.check_budget_ns};
     struct hook_facts facts = config_hook_facts(c);
 
     if (!expects_controller(saved) || saved->adopt)
         user_forget(c->run_dir);
-    sc->escapes.needs_no_process =
-        config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
-    facts.promote_cgroup = sc->cgroups.controller;
+    e->needs_no_process = config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
+    facts.promote_cgroup = e->ctx->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
     /*
@@ -139,43 +135,42 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
      * output. That says why the stop is not confirmed.
      */
     if (saved->fencing && config_driver(c)->wraps_scripts)
-        hook_run_blocking(&spec, &facts, on_line, sc);
-    if (expects_controller(saved) || sc->escapes.needs_no_process || !may_find_rogue(c))
+        hook_run_blocking(&spec, &facts, on_line, e);
+    if (expects_controller(saved) || e->needs_no_process || !may_find_rogue(c))
         return;
-    if (hook_run_blocking(&spec, &facts, on_line, sc) == HOOK_OK)
-        queue_alarm(sc);
+    if (hook_run_blocking(&spec, &facts, on_line, e) == HOOK_OK)
+        queue_alarm(e);
 }
 
-void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
+void escapes_end_hook(struct escapes *e, enum lease_hook hook, enum hook_outcome outcome)
 {
-    bool checks_leader = hooks_kind(&sc->hooks) == LEASE_HOOK_CHECK && sc->lease.role == LEASE_LEADER;
+    bool checks_leader = hook == LEASE_HOOK_CHECK && e->ctx->lease->role == LEASE_LEADER;
 
     if (checks_leader && outcome == HOOK_OK)
-        update_untracked(sc);
-    sc->escapes.pid_file_lost =
-        checks_leader && outcome == HOOK_OK && starts_with(sc->escapes.notice, SCRIPTS_LOST_PID_FILE);
-    if (!sc->escapes.rogue[0] || outcome != HOOK_FAILED ||
-        !(checks_leader || hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE))
+        update_untracked(e);
+    e->pid_file_lost = checks_leader && outcome == HOOK_OK && starts_with(e->notice, SCRIPTS_LOST_PID_FILE);
+    if (!e->rogue[0] || outcome != HOOK_FAILED || !(checks_leader || hook == LEASE_HOOK_PROMOTE))
         return;
-    queue_alarm(sc);
+    queue_alarm(e);
     /* Report our controller as dead. The core then stops both copies, and restarts ours. */
     if (checks_leader)
-        event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                            .ended = {.parts_left = true, .dead = true}});
+        event_queue_push(&e->ctx->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                                .ended = {.parts_left = true, .dead = true}});
 }
 
 /* ---------------------------------------------------------------- identities */
 
-bool escapes_observe_members(struct sidecar *sc)
+bool escapes_observe_members(struct escapes *e)
 {
     size_t count;
-    const struct rows_member *members = client_members(sc->client, &count);
+    const struct rows_member *members = client_members(e->ctx->client, &count);
     const char *identity = rows_controller_identity(members, count);
 
-    if (!config_driver(sc->config)->finds_copies || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
-        strcmp(identity, sc->escapes.holder_identity) == 0 ||
-        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, RUN_HOLDER_IDENTITY), 0644, "%s", identity) < 0)
+    if (!config_driver(e->ctx->config)->finds_copies || !identity[0] ||
+        strlen(identity) >= IDENTITY_TEXT_SIZE || strcmp(identity, e->holder_identity) == 0 ||
+        fsio_replace_printf(FSIO_PATH(e->ctx->config->run_dir, RUN_HOLDER_IDENTITY), 0644, "%s", identity) <
+            0)
         return false;
-    strcpy(sc->escapes.holder_identity, identity);
+    strcpy(e->holder_identity, identity);
     return true;
 }

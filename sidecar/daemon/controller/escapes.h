@@ -7,12 +7,16 @@
 
 #include "controller/hook/hook.h"
 #include "controller/identity.h"
+#include "daemon/context.h"
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct sidecar;
-
 struct escapes {
+    struct context *ctx;
+    struct {
+        const struct controller_watch *controller;
+    } uses;
+
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
     char notice[DETAIL_TEXT_SIZE]; /* that hook's last line with the prefix SCRIPTS_NOTICE */
     bool alarm_due;                /* notes_raise_rogue_if_due() must raise the alarm "rogue" */
@@ -25,20 +29,20 @@ struct escapes {
 };
 
 /* Looks for a rogue controller. Call before the first demote hook. Blocks for check_budget at most. */
-void escapes_init(struct sidecar *sidecar, const struct lease_saved_state *saved);
+void escapes_init(struct escapes *escapes, const struct lease_saved_state *saved);
 
-void escapes_begin_hook(struct sidecar *sidecar);
-void escapes_take_line(struct sidecar *sidecar, const char *line);
-void escapes_end_hook(struct sidecar *sidecar, enum hook_outcome outcome);
+void escapes_begin_hook(struct escapes *escapes);
+void escapes_take_line(struct escapes *escapes, const char *line);
+void escapes_end_hook(struct escapes *escapes, enum lease_hook hook, enum hook_outcome outcome);
 
 /* Queues the alarm for a copy of the daemon that the sidecar only reports, and does not stop (R13.5). */
-void escapes_report_copy(struct sidecar *sidecar, const char *text);
+void escapes_report_copy(struct escapes *escapes, const char *text);
 
 /*
  * Saves in run_dir how to recognise the controller's daemon (controller/identity.h), as the last holder of
  * the lease has published it. True: that identity is new.
  */
-bool escapes_observe_members(struct sidecar *sidecar);
+bool escapes_observe_members(struct escapes *escapes);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

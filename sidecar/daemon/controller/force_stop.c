@@ -1,10 +1,7 @@
 #include "daemon/controller/force_stop.h"
 
 #include "daemon/controller/guardian.h"
-#include "daemon/event_queue.h"
 #include "daemon/files/sync_child.h"
-#include "daemon/requests.h"
-#include "daemon/sidecar.h"
 #include "database/sql/drill.h"
 #include "optional/files/local.h"
 #include "util/advice.h"
@@ -18,16 +15,20 @@
 #define EXIT_SYNTAX  2   /* a shell's exit code for a syntax error */
 #define EXIT_TIMEOUT 124 /* from timeout(1). Higher codes: the command could not be run, or was killed */
 
-static bool syncs(const struct sidecar *sc)
+static bool syncs(const struct force_stop *fs)
 {
-    return sc->config->sync.count > 0 && sync_child_status(&sc->sync)->state != SYNC_STATE_OFF;
+    return fs->ctx->config->sync.count > 0 && sync_child_status(fs->uses.sync)->state != SYNC_STATE_OFF;
 }
 
-void force_stop_begin(struct sidecar *sc)
+void force_stop_begin(struct force_stop *fs, const struct rows_request *request)
 {
-    sc->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
-    if (syncs(sc))
-        local_notify_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* if no worker runs, the drill times out */
+    fs->request = request;
+    fs->phase = FORCE_STOP_STORING;
+    fs->since_ns = clocks_boot_ns();
+    fs->snapshot = 0;
+    if (syncs(fs))
+        local_notify_worker(fs->ctx->config->run_dir,
+                            SYNC_FIFO_PUSH); /* if no worker runs, the drill times out */
 }
 
 static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
@@ -36,42 +37,41 @@ static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
     return true;
 }
 
-static bool leads_undisturbed(const struct sidecar *sc)
+static bool leads_undisturbed(const struct force_stop *fs)
 {
-    const struct lease *l = &sc->lease;
-    const struct rows_request *q = requests_current(&sc->requests);
+    const struct lease *l = fs->ctx->lease;
+    const struct rows_request *q = fs->request;
 
     return l->role == LEASE_LEADER && l->own.epoch == q->epoch &&
-           strcmp(q->target, sc->config->member) == 0 && !l->handover.active && l->election.fit &&
+           strcmp(q->target, fs->ctx->config->member) == 0 && !l->handover.active && l->election.fit &&
            l->guardian.up && !lease_stalled(l);
 }
 
-static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
+static bool stop_once_stored(struct force_stop *fs, char outcome[TEXT_SIZE])
 {
     static const char no_snapshot[] = "no whole snapshot was stored. ";
-    const struct sync_status *files = sync_child_status(&sc->sync);
+    const struct sync_status *files = sync_child_status(fs->uses.sync);
     const struct lease_event e = {
         .type = LEASE_EVENT_REQUEST,
-        .request = {.id = requests_current_id(&sc->requests), .kind = LEASE_REQUEST_RESTART, .forced = true}};
-    struct force_stop *f = &sc->force_stop;
-    bool answered = files->request_ns >= f->since_ns;
+        .request = {.id = fs->request->id, .kind = LEASE_REQUEST_RESTART, .forced = true}};
+    bool answered = files->request_ns >= fs->since_ns;
 
-    if (!leads_undisturbed(sc))
+    if (!leads_undisturbed(fs))
         return refuse(outcome, "the controller might not start here again. ", advise("See {check}"));
-    if (syncs(sc)) {
-        if (!answered && clocks_boot_ns() - f->since_ns < LEASE_FLUSH_NS)
+    if (syncs(fs)) {
+        if (!answered && clocks_boot_ns() - fs->since_ns < LEASE_FLUSH_NS)
             return false;
         if (!answered || !files->request_ok)
             return refuse(outcome, no_snapshot,
                           files->problem.text[0] ? files->problem.text : advise("See {files}"));
         if (files->torn)
             return refuse(outcome, no_snapshot, advise("The files keep changing: see {files}"));
-        f->snapshot = files->snapshot;
+        fs->snapshot = files->snapshot;
     }
-    f->phase = FORCE_STOP_ASKED;
-    f->since_ns = clocks_boot_ns();
-    f->fences = atomic_load(&guardian_page(&sc->guardian)->fences);
-    event_queue_push(&sc->events, &e);
+    fs->phase = FORCE_STOP_ASKED;
+    fs->since_ns = clocks_boot_ns();
+    fs->fences = atomic_load(&guardian_page(fs->uses.guardian)->fences);
+    event_queue_push(&fs->ctx->events, &e);
     return false;
 }
 
@@ -111,14 +111,14 @@ static const char *describe_hook(const struct page_hook *h, char ret[TEXT_SIZE])
                        h->took_ns / NS_PER_MS);
 }
 
-static void report_verdict(const struct sidecar *sc, char outcome[TEXT_SIZE])
+static void report_verdict(const struct force_stop *fs, char outcome[TEXT_SIZE])
 {
-    const struct page_fence *f = &guardian_page(&sc->guardian)->last_fence;
-    uint64_t took_ns = sub_u64(f->ended_ns, sc->force_stop.since_ns);
-    uint64_t budget_ns = guardian_page(&sc->guardian)->config.kill_budget_ns;
+    const struct page_fence *f = &guardian_page(fs->uses.guardian)->last_fence;
+    uint64_t took_ns = sub_u64(f->ended_ns, fs->since_ns);
+    uint64_t budget_ns = guardian_page(fs->uses.guardian)->config.kill_budget_ns;
     struct drill_answer a = {.verdict = classify_fence(f, took_ns <= budget_ns),
-                             .snapshot = sc->force_stop.snapshot,
-                             .hooks = config_fence_digest(sc->config)};
+                             .snapshot = fs->snapshot,
+                             .hooks = config_fence_digest(fs->ctx->config)};
     const struct page_hook *blamed = a.verdict == VERDICT_CHECK_FAILED ? &f->check : &f->fence;
     const char *line = blamed->outcome != HOOK_OK || blamed->script_error ? blamed->line : "";
     char fence[TEXT_SIZE], check[TEXT_SIZE];
@@ -128,32 +128,31 @@ static void report_verdict(const struct sidecar *sc, char outcome[TEXT_SIZE])
                 describe_hook(&f->check, check), line[0] ? ": " : "", line);
     drill_answer_encode(&a, outcome);
     log_emit(a.verdict == VERDICT_PASSED ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, "request",
-             "A drill has tested the fence", NULL, "lease=%s outcome=%s", sc->config->name,
+             "A drill has tested the fence", NULL, "lease=%s outcome=%s", fs->ctx->config->name,
              LOG_QUOTE(outcome));
 }
 
-static bool advance(struct sidecar *sc, char outcome[TEXT_SIZE])
+static bool advance(struct force_stop *fs, char outcome[TEXT_SIZE])
 {
-    struct force_stop *f = &sc->force_stop;
-
-    if (f->phase == FORCE_STOP_STORING)
-        return stop_once_stored(sc, outcome);
-    if (f->phase == FORCE_STOP_ASKED && sc->lease.role != LEASE_LEADER) {
-        if (!sc->lease.restart.forced)
+    if (fs->phase == FORCE_STOP_STORING)
+        return stop_once_stored(fs, outcome);
+    if (fs->phase == FORCE_STOP_ASKED && fs->ctx->lease->role != LEASE_LEADER) {
+        if (!fs->ctx->lease->restart.forced)
             return refuse(outcome, "another stop came first. ", advise("See {history}"));
-        f->phase = FORCE_STOP_FENCING;
+        fs->phase = FORCE_STOP_FENCING;
     }
-    if (f->phase != FORCE_STOP_FENCING || atomic_load(&guardian_page(&sc->guardian)->fences) == f->fences)
+    if (fs->phase != FORCE_STOP_FENCING ||
+        atomic_load(&guardian_page(fs->uses.guardian)->fences) == fs->fences)
         return false;
-    report_verdict(sc, outcome);
+    report_verdict(fs, outcome);
     return true;
 }
 
-bool force_stop_advance(struct sidecar *sc, char ret_outcome[ROWS_TEXT_MAX + 1])
+bool force_stop_advance(struct force_stop *fs, char ret_outcome[ROWS_TEXT_MAX + 1])
 {
-    bool ended = advance(sc, ret_outcome);
+    bool ended = advance(fs, ret_outcome);
 
     if (ended)
-        sc->force_stop.phase = FORCE_STOP_NONE;
+        fs->phase = FORCE_STOP_NONE;
     return ended;
 }

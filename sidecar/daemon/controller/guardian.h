@@ -4,12 +4,20 @@
 
 #include "controller/guardian/page.h"
 #include "controller/guardian/process.h"
+#include "daemon/context.h"
 #include "lease/core/lease.h"
 #include "report/view.h"
 
-struct sidecar;
-
 struct guardian_link {
+    struct context *ctx;
+    struct {
+        struct errors *errors;
+    } uses;
+
+    const char *path; /* of the program */
+    int lock_fd;
+    loop_fn on_lock;
+    void *userdata;
     struct page *page;
     int page_fd;
     struct guardian_process process;
@@ -19,40 +27,44 @@ struct guardian_link {
     unsigned logged_watchdog_state; /* enum device_state */
 };
 
-int guardian_init(struct sidecar *sidecar, uint64_t predecessor); /* 0 or an exit code */
+/* Keeps @path. Returns 0 or an exit code. */
+int guardian_init(struct guardian_link *guardian, const char *path, int lock_fd, uint64_t predecessor);
 
-void guardian_arm(struct sidecar *sidecar, const struct lease_command *command);
-void guardian_extend(struct sidecar *sidecar, const struct lease_command *command);
-void guardian_disarm(struct sidecar *sidecar);
-void guardian_fence(struct sidecar *sidecar, uint64_t epoch);
+void guardian_arm(struct guardian_link *guardian, const struct lease_command *command);
+/* True: the new deadline is earlier than the last one. */
+bool guardian_extend(struct guardian_link *guardian, const struct lease_command *command);
+void guardian_disarm(struct guardian_link *guardian);
+void guardian_fence(struct guardian_link *guardian, uint64_t epoch);
 
-/* Starts the guardian. A timer tries again while that fails, or the previous guardian has the lock file. */
-void guardian_start(void *sidecar);
+/*
+ * Starts the guardian. A timer tries again while that fails, or the previous guardian has the lock file.
+ * @on_lock is called when that guardian has ended and left the lock to us.
+ */
+void guardian_start(struct guardian_link *guardian, loop_fn on_lock, void *userdata);
 
 /*
  * Reads the guardian's eventfd, and logs any change of the watchdog. Call when guardian_report_fd() is
  * readable. False: there was no report.
  */
-bool guardian_read_report(struct sidecar *sidecar);
-void guardian_queue_fencing(struct sidecar *sidecar);
-/* Reports the stop to the core once the guardian has confirmed it and the floating IPs are gone. */
-void guardian_queue_if_stopped(struct sidecar *sidecar);
+bool guardian_read_report(struct guardian_link *guardian);
+void guardian_queue_fencing(struct guardian_link *guardian);
+void guardian_queue_stopped(struct guardian_link *guardian, uint64_t epoch);
 
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
  * without its required watchdog steps down.
  */
-void guardian_supervise(struct sidecar *sidecar);
+void guardian_supervise(struct guardian_link *guardian);
 
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
-const char *guardian_watchdog_fault(const struct sidecar *sidecar);
-void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdog *ret);
+const char *guardian_watchdog_fault(const struct guardian_link *guardian);
+void guardian_watchdog_status(const struct guardian_link *guardian, struct view_watchdog *ret);
 
 /*
  * Tells the guardian that the controller's stop is confirmed. It may then switch off a watchdog that a killed
  * guardian has left running.
  */
-void guardian_set_stop_confirmed(struct sidecar *sidecar);
+void guardian_set_stop_confirmed(struct guardian_link *guardian);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

@@ -7,15 +7,28 @@
 #include <stdint.h>
 
 #include "controller/hook/hook.h"
+#include "daemon/context.h"
 #include "daemon/controller/quick_check.h"
 #include "lease/core/lease.h"
-
-struct sidecar;
 
 /* The exit codes that a check hook must use, as text for messages. */
 #define CHECK_EXIT_CODES_TEXT "exit code 0: the controller runs; 3: nothing of it is left"
 
 struct hooks {
+    struct context *ctx;
+    struct {
+        struct controller_watch *controller;
+        struct escapes *escapes;
+        struct floating_ips *floating_ips;
+        const struct guardian_link *guardian;
+        struct own_address *own_address;
+        const struct requests *requests;
+        struct starts *starts;
+        struct stops *stops;
+        struct timers *timers;
+        struct unit_watch *unit_watch;
+    } uses;
+
     uint32_t id; /* the core's number of the running hook; 0: none runs */
     enum lease_hook kind;
     struct hook_run run;
@@ -38,36 +51,23 @@ struct hooks {
     unsigned follower_checks;
 };
 
-int hooks_init(struct sidecar *sidecar); /* 0 or -errno */
-void hooks_reload(struct sidecar *sidecar);
-void hooks_start(struct sidecar *sidecar, const struct lease_command *command);
-void hooks_kill(struct sidecar *sidecar, uint32_t id);
+int hooks_init(struct hooks *hooks); /* 0 or -errno */
+void hooks_reload(struct hooks *hooks);
+void hooks_start(struct hooks *hooks, const struct lease_command *command);
+void hooks_kill(struct hooks *hooks, uint32_t id);
 /*
  * Continues a start or a stop that waits for the floating IPs, or a start that waits for a read of the
  * requests (R12.2) or of the timers (R37.2).
  */
-void hooks_continue(struct sidecar *sidecar);
-
-/*
- * The settings that all hooks share, including precheck and notify. Any thread may call these functions,
- * because a reload changes nothing that they read.
- */
-struct hook_facts hooks_make_facts(const struct sidecar *sidecar);
-struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind kind, const char *path,
-                                 const char *cgroup, uint64_t budget_ns);
+void hooks_continue(struct hooks *hooks);
 
 /*
  * Extends the running hook's time limit if the core has extended it, as it does while database writes stall
  * (R15).
  */
-void hooks_sync_budget(struct sidecar *sc);
+void hooks_sync_budget(struct hooks *h);
 
 /* ---------------------------------------------------------------- accessors for other files */
-
-static inline enum lease_hook hooks_kind(const struct hooks *hooks)
-{
-    return hooks->kind;
-}
 
 static inline int hooks_bad_check_code(const struct hooks *hooks)
 {
@@ -85,9 +85,9 @@ static inline bool hooks_extra_hooks_missed(const struct hooks *hooks)
 }
 
 /* The promote or demote hook that still runs at the end of its time limit; NULL: none. */
-static inline const struct hook_run *hooks_overdue_run(const struct hooks *hooks, uint64_t now_fast_ns)
+static inline const struct hook_run *hooks_overdue_run(const struct hooks *hooks)
 {
     bool runs = hooks->id != 0 && hooks->kind != LEASE_HOOK_CHECK && !hooks->start_waits;
 
-    return runs && now_fast_ns >= hooks->until_fast_ns ? &hooks->run : NULL;
+    return runs && hooks->ctx->lease->now.fast_ns >= hooks->until_fast_ns ? &hooks->run : NULL;
 }

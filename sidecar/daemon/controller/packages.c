@@ -10,9 +10,7 @@
 #include "controller/systemd/package_stop.h"
 #include "controller/unit.h"
 #include "daemon/controller/guardian.h"
-#include "daemon/event_queue.h"
 #include "daemon/pollers.h"
-#include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -41,37 +39,34 @@ static void *wait_thread(void *userdata)
     return NULL;
 }
 
-void packages_end_wait(struct sidecar *sc)
+void packages_end_wait(struct packages *p)
 {
-    struct packages *p = &sc->packages;
-
     if (p->waits_since_ns == 0)
         return;
-    loop_unwatch(sc->loop, p->wait_fd);
+    loop_unwatch(p->ctx->loop, p->wait_fd);
     close(p->wait_fd);
     p->waits_since_ns = 0;
-    package_stop_unset(sc->config->run_dir, PACKAGE_AWAITED);
+    package_stop_unset(p->ctx->config->run_dir, PACKAGE_AWAITED);
 }
 
 static void on_wait_end(void *userdata)
 {
-    struct sidecar *sc = userdata;
+    struct packages *p = userdata;
 
-    if (lease_awaits_package(&sc->lease))
+    if (lease_awaits_package(p->ctx->lease))
         log_info("package", "The package has started the controller, or the package manager has ended", NULL,
-                 "lease=%s waited_ms=%" PRIu64, sc->config->name,
-                 (clocks_boot_ns() - sc->packages.waits_since_ns) / NS_PER_MS);
-    packages_end_wait(sc);
-    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
+                 "lease=%s waited_ms=%" PRIu64, p->ctx->config->name,
+                 (clocks_boot_ns() - p->waits_since_ns) / NS_PER_MS);
+    packages_end_wait(p);
+    event_queue_push(&p->ctx->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
 }
 
 /*
  * Starts a thread that waits for the upgrade. If that fails, the controller starts again at once, maybe with
  * the old program. poll_package() then reports that.
  */
-void packages_begin_wait(struct sidecar *sc)
+void packages_begin_wait(struct packages *p)
 {
-    struct packages *p = &sc->packages;
     struct wait_task *t = p->waits_since_ns == 0 ? malloc(sizeof *t) : NULL;
     int fds[2];
 
@@ -79,14 +74,14 @@ void packages_begin_wait(struct sidecar *sc)
         free(t);
         return;
     }
-    *t = (struct wait_task){fds[1], sc->config->controller_unit};
+    *t = (struct wait_task){fds[1], p->ctx->config->controller_unit};
     p->wait_fd = fds[0];
     p->waits_since_ns = clocks_boot_ns();
     p->restarts = true;
-    package_stop_set(sc->config->run_dir, PACKAGE_AWAITED);
-    if (loop_watch(sc->loop, fds[0], on_wait_end, sc) < 0 ||
+    package_stop_set(p->ctx->config->run_dir, PACKAGE_AWAITED);
+    if (loop_watch(p->ctx->loop, fds[0], on_wait_end, p) < 0 ||
         thread_start_detached(wait_thread, t, STACK_SIZE) < 0) {
-        packages_end_wait(sc);
+        packages_end_wait(p);
         close(fds[1]);
         free(t);
     }
@@ -96,25 +91,26 @@ void packages_begin_wait(struct sidecar *sc)
  * Ends the wait for a package upgrade when the controller starts. Losing the lease does not end that wait:
  * the member keeps waiting as a follower, and cannot be elected meanwhile.
  */
-void packages_update(struct sidecar *sc)
+void packages_update(struct packages *p)
 {
-    bool runs = sc->lease.role == LEASE_PROMOTING || sc->lease.role == LEASE_LEADER;
+    bool runs = p->ctx->lease->role == LEASE_PROMOTING || p->ctx->lease->role == LEASE_LEADER;
 
-    if (runs && !sc->packages.controller_runs)
-        package_stop_clear(sc->config->run_dir);
-    sc->packages.controller_runs = runs;
-    if (sc->lease.role == LEASE_BOOT || sc->lease.role == LEASE_DEMOTING || sc->lease.role == LEASE_ACQUIRING)
+    if (runs && !p->controller_runs)
+        package_stop_clear(p->ctx->config->run_dir);
+    p->controller_runs = runs;
+    if (p->ctx->lease->role == LEASE_BOOT || p->ctx->lease->role == LEASE_DEMOTING ||
+        p->ctx->lease->role == LEASE_ACQUIRING)
         return;
     if (runs)
-        packages_end_wait(sc);
-    sc->packages.restarts = false;
+        packages_end_wait(p);
+    p->restarts = false;
 }
 
-bool packages_wait_is_overdue(const struct sidecar *sc)
+bool packages_wait_is_overdue(const struct packages *p)
 {
-    uint64_t since_ns = sc->packages.waits_since_ns;
+    uint64_t since_ns = p->waits_since_ns;
 
-    return since_ns != 0 && clocks_until_ns(since_ns + sc->config->start_timeout_ns) == 0;
+    return since_ns != 0 && clocks_until_ns(since_ns + p->ctx->config->start_timeout_ns) == 0;
 }
 
 /* ---------------------------------------------------------------- in the poller's thread */
@@ -171,14 +167,14 @@ static void read_version_if_changed(struct packages *p, const char *units)
  */
 static void poll_package(void *userdata, struct poller_result *ret)
 {
-    struct sidecar *sc = userdata;
-    const struct config *c = sc->config;
+    struct packages *p = userdata;
+    const struct config *c = p->ctx->config;
     char program[PATH_MAX];
 
-    read_version_if_changed(&sc->packages, c->controller_unit);
-    ret->tag = guardian_epoch(&sc->guardian);
+    read_version_if_changed(p, c->controller_unit);
+    ret->tag = guardian_epoch(p->uses.guardian);
     ret->ok = !find_old_program(c->run_dir, program) || package_manager_runs();
-    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", sc->packages.polled_version, DETAIL_TEXT_SIZE,
+    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", p->polled_version, DETAIL_TEXT_SIZE,
              ret->ok ? "" : program);
 }
 
@@ -186,40 +182,39 @@ static void poll_package(void *userdata, struct poller_result *ret)
 
 static void on_poll(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct packages *p = &sc->packages;
+    struct packages *p = userdata;
     struct poller_result result;
     char *program = result.text;
-    bool was_old = packages_old_program(sc)[0];
+    bool was_old = packages_old_program(p)[0];
 
     if (!poller_take_result(p->poller, &result))
         return;
     utf8_copy(p->version, sizeof p->version, strsep(&program, "\n"));
     utf8_copy(p->old_program, sizeof p->old_program, program);
     p->old_program_epoch = result.tag;
-    if (!was_old && packages_old_program(sc)[0])
+    if (!was_old && packages_old_program(p)[0])
         log_warning("package", "The controller's program was replaced, and the old one still runs",
-                    advise("Run {restart}"), "lease=%s program=%s", sc->config->name,
+                    advise("Run {restart}"), "lease=%s program=%s", p->ctx->config->name,
                     LOG_QUOTE(p->old_program));
 }
 
-const char *packages_version(const struct sidecar *sc)
+const char *packages_version(const struct packages *p)
 {
-    return sc->config->controller_version[0] ? sc->config->controller_version : sc->packages.version;
+    return p->ctx->config->controller_version[0] ? p->ctx->config->controller_version : p->version;
 }
 
-const char *packages_old_program(const struct sidecar *sc)
+const char *packages_old_program(const struct packages *p)
 {
-    bool still_runs = sc->lease.role == LEASE_LEADER && sc->lease.own.epoch == sc->packages.old_program_epoch;
+    bool still_runs = p->ctx->lease->role == LEASE_LEADER && p->ctx->lease->own.epoch == p->old_program_epoch;
 
-    return still_runs ? sc->packages.old_program : "";
+    return still_runs ? p->old_program : "";
 }
 
-void packages_start(struct sidecar *sc)
+void packages_start(struct packages *p)
 {
-    if (package_stop_has(sc->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
-        packages_begin_wait(sc);
-    pollers_start(sc, "package", poll_package, on_poll, &sc->packages.poller);
+    if (package_stop_has(p->ctx->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
+        packages_begin_wait(p);
+    pollers_start(p->ctx, "package", poll_package, on_poll, p, &p->poller);
 }
 
 void packages_end(struct packages *p)

@@ -6,12 +6,16 @@
  *
  * All functions run in the event loop's thread, and none blocks.
  */
+#include "daemon/context.h"
 #include "database/sql/rows.h"
 #include "util/poller.h"
 
-struct sidecar;
-
 struct packages {
+    struct context *ctx;
+    struct {
+        const struct guardian_link *guardian;
+    } uses;
+
     uint64_t waits_since_ns; /* when the wait for the upgrade began; 0: no wait */
     int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
     bool restarts;           /* from the wait's start until this member promotes, follows or is fenced */
@@ -27,20 +31,20 @@ struct packages {
     char polled_version[ROWS_WORD_MAX + 1];
 };
 
-void packages_start(struct sidecar *sidecar);
+void packages_start(struct packages *packages);
 void packages_end(struct packages *packages);
 
 /* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the core. */
-void packages_begin_wait(struct sidecar *sidecar);
-void packages_end_wait(struct sidecar *sidecar);
+void packages_begin_wait(struct packages *packages);
+void packages_end_wait(struct packages *packages);
 
 /* Ends the wait once the controller starts. Call after each step of the core. */
-void packages_update(struct sidecar *sidecar);
-bool packages_wait_is_overdue(const struct sidecar *sidecar);
+void packages_update(struct packages *packages);
+bool packages_wait_is_overdue(const struct packages *packages);
 
 /* The first returns "" if the version is unknown, the second if no replaced program still runs. */
-const char *packages_version(const struct sidecar *sidecar);
-const char *packages_old_program(const struct sidecar *sidecar);
+const char *packages_version(const struct packages *packages);
+const char *packages_old_program(const struct packages *packages);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

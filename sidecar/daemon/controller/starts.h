@@ -5,12 +5,17 @@
  * first check has no result.
  */
 #include "controller/hook/hook.h"
+#include "daemon/context.h"
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct sidecar;
-
 struct starts {
+    struct context *ctx;
+    struct {
+        const struct monitors *monitors;
+        const struct sync_child *sync;
+    } uses;
+
     struct member_start last; /* the last start's result; START_NEVER: none since this sidecar began */
     uint64_t down_since_ns;   /* when a controller last worked before the last failure; 0: no outage */
     uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
@@ -27,25 +32,29 @@ struct starts {
     uint64_t up_epoch, up_ns; /* the last sign of a working controller on any host; CLOCK_BOOTTIME */
 };
 
-void starts_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+/* @overdue: as for starts_record_timeout(). @origin: of the last request that this sidecar has claimed. */
+void starts_apply_note(struct starts *starts, const struct lease_command *note,
+                       const struct hook_run *overdue, enum action_origin origin);
 /* Records a good start, and that our controller still works. Call after the core has run. */
-void starts_update(struct sidecar *sidecar);
+void starts_update(struct starts *starts);
 /* Records when a controller last worked on another host. Call after each read of the member table. */
-void starts_observe_members(struct sidecar *sidecar);
+void starts_observe_members(struct starts *starts);
 
 /*
  * Records the failure, if any, of a promote or demote hook that has ended, or could not begin (@run is NULL).
  * @detail may be empty.
  */
-void starts_record_hook(struct sidecar *sidecar, const struct hook_run *run, enum hook_outcome outcome,
-                        const char *detail);
-void starts_record_timeout(struct sidecar *sidecar); /* records the running hook if it is out of time */
+void starts_record_hook(struct starts *starts, enum hook_kind kind, const struct hook_run *run,
+                        enum hook_outcome outcome, const char *detail);
+
+/* Records the hook that still runs at the end of its time limit. Does nothing for NULL. */
+void starts_record_timeout(struct starts *starts, const struct hook_run *overdue);
 
 /* This member leads, and its start has no result yet. */
-bool starts_is_unproven(const struct sidecar *sidecar);
+bool starts_is_unproven(const struct starts *starts);
 
 /* The likely mistake behind a hook that has not ended in time; NULL: none. */
-const char *starts_timeout_hint(const struct sidecar *sidecar, const struct hook_run *run);
+const char *starts_timeout_hint(const struct starts *starts, const struct hook_run *run);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

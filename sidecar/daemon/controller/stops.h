@@ -6,12 +6,18 @@
  * The tracked processes are those that the promote hook has started.
  */
 #include "controller/hook/hook.h"
+#include "daemon/context.h"
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct sidecar;
-
 struct stops {
+    struct context *ctx;
+    struct {
+        const struct controller_watch *controller;
+        struct history *history;
+        const struct starts *starts;
+    } uses;
+
     struct current_stop {
         bool graceful;
         bool untracked; /* no tracked process ran when the stop began */
@@ -25,13 +31,14 @@ struct stops {
     char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed a kill; empty: no kill, or unplanned */
 };
 
-void stops_begin_demote(struct sidecar *sidecar);
+void stops_begin_demote(struct stops *stops);
 
 /* Does this @outcome of the check hook mean that a graceful stop goes on waiting? */
-bool stops_keeps_waiting(struct sidecar *sidecar, enum hook_outcome outcome);
+bool stops_keeps_waiting(struct stops *stops, enum hook_outcome outcome);
 
-void stops_record_killed_leftovers(struct sidecar *sidecar);
-void stops_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+void stops_record_killed_leftovers(struct stops *stops);
+/* @bad_check_code: the exit code of the last check if that has failed; else 0. */
+void stops_apply_note(struct stops *stops, const struct lease_command *note, int bad_check_code);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

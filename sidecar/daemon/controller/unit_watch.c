@@ -12,9 +12,7 @@
 #include "controller/unit.h"
 #include "daemon/controller/packages.h"
 #include "daemon/controller/timers.h"
-#include "daemon/event_queue.h"
 #include "daemon/shutdown.h"
-#include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/log.h"
@@ -92,84 +90,85 @@ static const char *describe_stop(enum watch_result result)
                : "systemd has stopped the controller, and it cannot start here now. The lease is handed over";
 }
 
-static void apply_requested_stop(struct sidecar *sc, enum watch_result result, const char *text)
+static void apply_requested_stop(struct unit_watch *w, enum watch_result result, const char *text)
 {
     bool stays = result == WATCH_STOPPED || result == WATCH_UPGRADING;
     struct lease_event leave = {.type = LEASE_EVENT_REQUEST,
                                 .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
     log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
-             "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->lease.own.epoch, LOG_QUOTE(text));
+             "lease=%s epoch=%" PRIu64 " why=%s", w->ctx->config->name, w->ctx->lease->own.epoch,
+             LOG_QUOTE(text));
     if (result == WATCH_UPGRADING) {
         /* Record in run_dir that an upgrade has stopped the unit. Its ExecStopPost= may not have done so. */
-        package_stop_set(sc->config->run_dir, PACKAGE_STOPPED);
-        packages_begin_wait(sc);
+        package_stop_set(w->ctx->config->run_dir, PACKAGE_STOPPED);
+        packages_begin_wait(w->uses.packages);
     }
     if (result == WATCH_SHUTDOWN)
-        shutdown_follow_systemd(sc);
+        shutdown_follow_systemd(w->uses.shutdown);
     else if (!stays)
-        event_queue_push(&sc->events, &leave);
-    event_queue_push(&sc->events,
+        event_queue_push(&w->ctx->events, &leave);
+    event_queue_push(&w->ctx->events,
                      &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                            .ended = {.parts_left = true,
                                                      .dead = true,
                                                      .requested = true,
-                                                     .upgrading = packages_is_waiting(&sc->packages)}});
+                                                     .upgrading = packages_is_waiting(w->uses.packages)}});
 }
 
-void unit_watch_explain_failed_start(struct sidecar *sc)
+void unit_watch_explain_failed_start(struct unit_watch *w)
 {
-    if (sc->lease.role != LEASE_PROMOTING || !sc->config->controller_unit[0] ||
-        !unit_start_was_cancelled(sc->config->run_dir, sc->lease.own.epoch))
+    if (w->ctx->lease->role != LEASE_PROMOTING || !w->ctx->config->controller_unit[0] ||
+        !unit_start_was_cancelled(w->ctx->config->run_dir, w->ctx->lease->own.epoch))
         return;
-    packages_begin_wait(sc); /* without a package manager, the wait ends at once */
-    apply_requested_stop(sc, WATCH_STOPPED, "it was stopped during its start");
+    packages_begin_wait(w->uses.packages); /* without a package manager, the wait ends at once */
+    apply_requested_stop(w, WATCH_STOPPED, "it was stopped during its start");
 }
 
 static void on_watch_report(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct unit_watch *w = &sc->unit_watch;
+    struct unit_watch *w = userdata;
     struct watch_report m;
     ssize_t size = read(w->fd, &m, sizeof m);
 
     if (size == 0) /* there is nothing to watch */
-        loop_unwatch(sc->loop, w->fd);
+        loop_unwatch(w->ctx->loop, w->fd);
     if (size != (ssize_t)sizeof m)
         return;
     if (m.timer.name[0]) {
-        timers_observe(sc, &m.timer);
+        timers_observe(w->uses.timers, &m.timer);
         return;
     }
     w->stopping = m.stopping;
     if (m.result == WATCH_CANCELLED)
         return;
     if (m.result != WATCH_DEAD) {
-        apply_requested_stop(sc, m.result, m.text);
+        apply_requested_stop(w, m.result, m.text);
         return;
     }
     if (!w->death_logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
                     m.stopped_cleanly ? advise(HEALTH_RESTART_HINT)
                                       : "journalctl -u with the unit's name says why",
-                    "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, w->epoch, LOG_QUOTE(m.text));
+                    "lease=%s epoch=%" PRIu64 " why=%s", w->ctx->config->name, w->epoch, LOG_QUOTE(m.text));
     w->death_logged = true;
-    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                        .ended = {.parts_left = true, .dead = true}});
+    event_queue_push(&w->ctx->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                            .ended = {.parts_left = true, .dead = true}});
 }
 
-static void stop_thread(struct sidecar *sc)
+static void stop_thread(struct unit_watch *w)
 {
-    loop_unwatch(sc->loop, sc->unit_watch.fd);
-    close(sc->unit_watch.fd);
-    sc->unit_watch = (struct unit_watch){};
+    loop_unwatch(w->ctx->loop, w->fd);
+    close(w->fd);
+    w->epoch = 0;
+    w->death_logged = w->stopping = false;
 }
 
 /*
  * Starts the thread that watches the units. If this fails, the next unit_watch_update() tries again.
  * Meanwhile the periodic check still notices a dead controller.
  */
-static void start_thread(struct sidecar *sc, uint64_t epoch)
+static void start_thread(struct unit_watch *w, uint64_t epoch)
 {
     struct watch_task *t = calloc(1, sizeof *t);
     int fds[2];
@@ -178,29 +177,31 @@ static void start_thread(struct sidecar *sc, uint64_t epoch)
         free(t);
         return;
     }
-    sc->unit_watch = (struct unit_watch){.epoch = epoch, .fd = fds[0]};
+    w->epoch = epoch;
+    w->fd = fds[0];
     t->fd = fds[1];
     t->epoch = epoch;
-    strcpy(t->unit_names, sc->config->controller_unit);
-    strcpy(t->run_dir, sc->config->run_dir);
-    strcpy(t->lease, sc->config->name);
-    if (loop_watch(sc->loop, fds[0], on_watch_report, sc) < 0 ||
+    strcpy(t->unit_names, w->ctx->config->controller_unit);
+    strcpy(t->run_dir, w->ctx->config->run_dir);
+    strcpy(t->lease, w->ctx->config->name);
+    if (loop_watch(w->ctx->loop, fds[0], on_watch_report, w) < 0 ||
         thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
-        stop_thread(sc);
+        stop_thread(w);
         close(fds[1]);
         free(t);
     }
 }
 
-void unit_watch_update(struct sidecar *sc)
+void unit_watch_update(struct unit_watch *w)
 {
-    uint64_t epoch =
-        sc->lease.role == LEASE_LEADER && sc->config->controller_unit[0] ? sc->lease.own.epoch : 0;
+    uint64_t epoch = w->ctx->lease->role == LEASE_LEADER && w->ctx->config->controller_unit[0]
+                         ? w->ctx->lease->own.epoch
+                         : 0;
 
-    if (epoch == sc->unit_watch.epoch)
+    if (epoch == w->epoch)
         return;
-    if (sc->unit_watch.epoch != 0)
-        stop_thread(sc);
+    if (w->epoch != 0)
+        stop_thread(w);
     if (epoch != 0)
-        start_thread(sc, epoch);
+        start_thread(w, epoch);
 }

@@ -7,9 +7,16 @@
  */
 #include <stdint.h>
 
-struct sidecar;
+#include "daemon/context.h"
 
 struct unit_watch {
+    struct context *ctx;
+    struct {
+        struct packages *packages;
+        struct shutdown *shutdown;
+        struct timers *timers;
+    } uses;
+
     uint64_t epoch; /* 0: no thread runs */
     int fd;         /* a socket to the thread, which ends when we close it */
     bool death_logged;
@@ -17,13 +24,13 @@ struct unit_watch {
 };
 
 /* Starts the thread when this member leads, and ends it otherwise. Call after each step of the core. */
-void unit_watch_update(struct sidecar *sidecar);
+void unit_watch_update(struct unit_watch *watch);
 
 /*
  * If a requested stop has cancelled the units' start, tells the core so, and the start does not count as
  * failed. Call before the promote hook's failure is reported to it.
  */
-void unit_watch_explain_failed_start(struct sidecar *sidecar);
+void unit_watch_explain_failed_start(struct unit_watch *watch);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

@@ -7,12 +7,9 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include "daemon/event_queue.h"
 #include "daemon/files/pauses.h"
 #include "daemon/history.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/errors.h"
-#include "daemon/status/fitness.h"
 #include "daemon/web/notifications.h"
 #include "optional/files/local.h"
 #include "optional/files/store.h"
@@ -46,12 +43,12 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_OLD] = "The controller starts on old files: the last leader had changes that it did not store",
 };
 
-static void report_note_with_age(struct sidecar *sc, enum sync_note note, bool alarm,
+static void report_note_with_age(struct sync_child *c, enum sync_note note, bool alarm,
                                  const struct problem *text, uint64_t files_age_ms)
 {
     struct statement_event event = {.at_ms = clocks_wall_ms(),
-                                    .epoch =
-                                        sc->lease.own.epoch != 0 ? sc->lease.own.epoch : sc->lease.epoch_seen,
+                                    .epoch = c->ctx->lease->own.epoch != 0 ? c->ctx->lease->own.epoch
+                                                                           : c->ctx->lease->epoch_seen,
                                     .what = sync_note_name(note),
                                     .reason = text->text,
                                     .alarm = alarm,
@@ -59,31 +56,31 @@ static void report_note_with_age(struct sidecar *sc, enum sync_note note, bool a
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
              alarm ? advise("See remedy. Then run {alarm ack} --reason TEXT") : NULL,
-             "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", sc->config->name, sc->config->member,
-             event.epoch, LOG_QUOTE(text->text), LOG_QUOTE(text->remedy));
-    history_add(sc, &event);
+             "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", c->ctx->config->name,
+             c->ctx->config->member, event.epoch, LOG_QUOTE(text->text), LOG_QUOTE(text->remedy));
+    history_add(c->uses.history, &event);
     if (alarm) {
-        sc->counters.sync_alarms[note]++;
-        notifications_queue_alarm(sc, &event);
+        c->ctx->counters.sync_alarms[note]++;
+        notifications_queue_alarm(c->uses.notifications, &event);
     }
 }
 
-static void report_sync_note(struct sidecar *sc, enum sync_note note, bool alarm, const struct problem *text)
+static void report_sync_note(struct sync_child *c, enum sync_note note, bool alarm,
+                             const struct problem *text)
 {
-    report_note_with_age(sc, note, alarm, text, 0);
+    report_note_with_age(c, note, alarm, text, 0);
 }
 
 /* Tells the database that files are unstored, when the worker cannot. The worker corrects that later. */
-static void publish_for_worker(struct sidecar *sc, const struct problem *problem)
+static void publish_for_worker(struct sync_child *c, const struct problem *problem)
 {
-    struct sync_child *c = &sc->sync;
     struct sync_status status = c->report.status;
 
     /*
      * Report only if this host owns the stored files. While no worker has read the newest snapshot, the owner
      * is unknown: then report if the lease's row says that files are synced.
      */
-    if (!status.owner && (status.snapshot != 0 || !sc->lease.row.syncs))
+    if (!status.owner && (status.snapshot != 0 || !c->ctx->lease->row.syncs))
         return;
     status.problem = *problem;
     status.preference = SYNC_PREFER_UNSTORED;
@@ -93,61 +90,58 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
     const struct statement_sync_report report =
         store_make_sync_report(&status, (struct sync_position){0}, c->published_ns);
 
-    client_report_sync(sc->client, &report);
+    client_report_sync(c->ctx->client, &report);
 }
 
 /*
  * Reports unstored files in the worker's place if it is late. The worker cannot write that report during a
  * push, or without its database connection.
  */
-static void publish_if_worker_is_late(struct sidecar *sc)
+static void publish_if_worker_is_late(struct sync_child *c)
 {
-    const struct sync_child *c = &sc->sync;
     uint64_t now_ns = clocks_boot_ns();
     bool waits = sync_unstored_ns(&c->report.status, now_ns) >= PUBLISH_NS;
     bool silent = now_ns - c->heard_ns >= 2 * SYNC_REPORT_EVERY_NS;
 
     if ((waits || silent) && !c->report.published && c->order.epoch != 0 && !c->order.stalled &&
         now_ns - c->published_ns >= PUBLISH_NS)
-        publish_for_worker(sc, silent ? &silence : &c->report.status.problem);
+        publish_for_worker(c, silent ? &silence : &c->report.status.problem);
 }
 
-static void log_status(const struct sidecar *sc, const struct sync_status *s)
+static void log_status(const struct sync_child *c, const struct sync_status *s)
 {
     if (s->problem.remedy[0])
         log_warning("sync",
                     s->fit ? "Files cannot be stored. A leader on another host would lack them"
                            : "The files are not ready on this host. This member cannot be elected",
                     "See remedy", "lease=%s member=%s state=%s may_lead=%s why=%s remedy=%s",
-                    sc->config->name, sc->config->member, sync_state_name(s->state), s->fit ? "yes" : "no",
-                    LOG_QUOTE(s->problem.text), LOG_QUOTE(s->problem.remedy));
+                    c->ctx->config->name, c->ctx->config->member, sync_state_name(s->state),
+                    s->fit ? "yes" : "no", LOG_QUOTE(s->problem.text), LOG_QUOTE(s->problem.remedy));
     else
         log_info("sync", "File sync has no problem on this host", NULL,
-                 "lease=%s member=%s state=%s may_lead=%s", sc->config->name, sc->config->member,
+                 "lease=%s member=%s state=%s may_lead=%s", c->ctx->config->name, c->ctx->config->member,
                  sync_state_name(s->state), s->fit ? "yes" : "no");
 }
 
-static void accept_status(struct sidecar *sc, const struct sync_status *s)
+static void accept_status(struct sync_child *c, const struct sync_status *s)
 {
-    struct sync_child *c = &sc->sync;
     const struct sync_status *old = &c->report.status;
 
     if ((s->problem.remedy[0] || old->problem.remedy[0]) && strcmp(s->problem.text, old->problem.text) != 0)
-        log_status(sc, s);
+        log_status(c, s);
     if (s->edited.count > 0 && strcmp(s->edited.text, old->edited.text) != 0)
         log_warning("sync", "Synced files were changed on this follower. Its next start replaces them",
                     "To keep a change, make it on the leader, too", "lease=%s member=%s files=%s",
-                    sc->config->name, sc->config->member, LOG_QUOTE(s->edited.text));
+                    c->ctx->config->name, c->ctx->config->member, LOG_QUOTE(s->edited.text));
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): padding is harmless */
-    sc->status_due = sc->status_due || memcmp(s, old, sizeof *s) != 0;
+    c->ctx->status_due = c->ctx->status_due || memcmp(s, old, sizeof *s) != 0;
     if (s->state != SYNC_STATE_UNKNOWN && s->pushes != old->pushes)
         c->missed_flush = false;
     c->report.status = *s;
 }
 
-static void accept_report(struct sidecar *sc, const struct sync_report *r)
+static void accept_report(struct sync_child *c, const struct sync_report *r)
 {
-    struct sync_child *c = &sc->sync;
     struct lease_event e = {.type = LEASE_EVENT_SYNC, .sync = {.id = r->answered_id, .ok = r->answered_ok}};
 
     e.sync.corrected = r->corrected && !c->report.corrected;
@@ -163,9 +157,9 @@ static void accept_report(struct sidecar *sc, const struct sync_report *r)
      */
     if (c->deaths < DEATHS_MAX &&
         (r->status.state != SYNC_STATE_UNKNOWN || c->report.status.state == SYNC_STATE_UNKNOWN))
-        accept_status(sc, &r->status);
+        accept_status(c, &r->status);
     if (r->has_note && r->note < SYNC_NOTES)
-        report_note_with_age(sc, r->note, r->alarm, &r->text, r->files_age_ms);
+        report_note_with_age(c, r->note, r->alarm, &r->text, r->files_age_ms);
     if (r->answered_id == c->report.answered_id && !e.sync.corrected &&
         memcmp(r->preferred, c->report.preferred, sizeof r->preferred) == 0)
         return;
@@ -173,25 +167,24 @@ static void accept_report(struct sidecar *sc, const struct sync_report *r)
     c->report.answered_ok = r->answered_ok;
     memcpy(c->report.preferred, r->preferred, sizeof r->preferred);
     memcpy(e.sync.preferred, r->preferred, sizeof r->preferred);
-    event_queue_push(&sc->events, &e);
+    event_queue_push(&c->ctx->events, &e);
 }
 
 static void on_reports(void *userdata)
 {
-    struct sidecar *sc = userdata;
+    struct sync_child *c = userdata;
     struct sync_report report;
 
-    for (unsigned i = 0; i < REPORTS_MAX && sc->sync.process.socket_fd >= 0; i++) {
-        ssize_t size = recv(sc->sync.process.socket_fd, &report, sizeof report, MSG_DONTWAIT);
+    for (unsigned i = 0; i < REPORTS_MAX && c->process.socket_fd >= 0; i++) {
+        ssize_t size = recv(c->process.socket_fd, &report, sizeof report, MSG_DONTWAIT);
 
         if (size == sizeof report)
-            accept_report(sc, &report);
+            accept_report(c, &report);
         else if (size >= 0 || errno != EAGAIN)
-            child_process_close_socket(&sc->sync.process);
+            child_process_close_socket(&c->process);
         else
             break;
     }
-    fitness_report_if_changed(sc);
 }
 
 /* ------------------------------------------------------------------ the process */
@@ -203,61 +196,60 @@ static void send_order(struct sync_child *c)
             send(c->process.socket_fd, &c->order, sizeof c->order, MSG_DONTWAIT | MSG_NOSIGNAL) < 0;
 }
 
-static void log_end(struct sidecar *sc, const char *how)
+static void log_end(struct sync_child *c, const char *how)
 {
-    if (!errors_throttle(sc, FORMAT(ERRORS_TEXT_SIZE, "the worker for files: %s", how)))
+    if (!errors_throttle(c->uses.errors, FORMAT(ERRORS_TEXT_SIZE, "the worker for files: %s", how)))
         log_error(
             "sync",
             "The worker that syncs files has ended or cannot start, retrying. Nothing is stored until then",
             "If it repeats, check the limits on memory and processes", "lease=%s error=\"%s\"",
-            sc->config->name, how);
+            c->ctx->config->name, how);
 }
 
 /* Reports a worker that is silent or keeps crashing: it cannot report that itself. */
-static void report_outage(struct sidecar *sc, const struct problem *problem)
+static void report_outage(struct sync_child *c, const struct problem *problem)
 {
-    struct sync_status status = sc->sync.report.status;
+    struct sync_status status = c->report.status;
 
     status.fit = false;
     status.push_fails = status.owner;
     status.state = status.owner ? SYNC_STATE_UNSTORED : SYNC_STATE_BLOCKED;
     status.unstored_since_ns =
-        status.owner && status.unstored_since_ns == 0 ? sc->sync.heard_ns : status.unstored_since_ns;
+        status.owner && status.unstored_since_ns == 0 ? c->heard_ns : status.unstored_since_ns;
     status.problem = *problem;
-    accept_status(sc, &status);
-    if (sc->lease.role == LEASE_LEADER)
-        report_sync_note(sc, SYNC_NOTE_UNSTORED, true, problem);
-    fitness_report_if_changed(sc);
+    accept_status(c, &status);
+    if (c->ctx->lease->role == LEASE_LEADER)
+        report_sync_note(c, SYNC_NOTE_UNSTORED, true, problem);
 }
 
-static void start_if_due(struct sidecar *sc);
+static void start_if_due(struct sync_child *c);
 
 static void on_end(void *userdata)
 {
     static const struct problem crash_loop = {"The worker for files keeps crashing",
                                               "Check the log, and the limit on the sidecar's memory"};
-    struct sidecar *sc = userdata;
-    struct sync_child *c = &sc->sync;
+    struct sync_child *c = userdata;
 
-    on_reports(sc);
+    on_reports(c);
     int status = child_process_reap(&c->process);
 
     if (status != 0 && c->started_ns != 0) {
-        log_end(sc, WIFEXITED(status) ? "exit" : FORMAT(32, "signal %d", WTERMSIG(status)));
+        log_end(c, WIFEXITED(status) ? "exit" : FORMAT(32, "signal %d", WTERMSIG(status)));
         if (++c->deaths == DEATHS_MAX)
-            report_outage(sc, &crash_loop);
+            report_outage(c, &crash_loop);
     }
-    start_if_due(sc);
+    start_if_due(c);
 }
 
-static int start_process(struct sidecar *sc)
+static int start_process(struct sync_child *c)
 {
     _cleanup_(closep) int config_fd = memfd_create("config", MFD_CLOEXEC);
-    int r = config_fd < 0 ? -errno : fsio_write_all(config_fd, (const char *)sc->config, sizeof *sc->config);
+    int r = config_fd < 0 ? -errno
+                          : fsio_write_all(config_fd, (const char *)c->ctx->config, sizeof *c->ctx->config);
 
     if (r < 0)
         return r;
-    _cleanup_(closep) int pause_fd = pauses_connect(sc);
+    _cleanup_(closep) int pause_fd = pauses_connect(c->uses.pauses);
 
     if (pause_fd < 0)
         return pause_fd;
@@ -265,17 +257,16 @@ static int start_process(struct sidecar *sc)
                                           .fds = {config_fd, pause_fd},
                                           .on_readable = on_reports,
                                           .on_end = on_end,
-                                          .userdata = sc};
+                                          .userdata = c};
 
-    return child_process_start(&sc->sync.process, sc->loop, &program);
+    return child_process_start(&c->process, c->ctx->loop, &program);
 }
 
-static void start_if_due(struct sidecar *sc)
+static void start_if_due(struct sync_child *c)
 {
-    struct sync_child *c = &sc->sync;
     uint64_t now_ns = clocks_boot_ns();
 
-    if (sc->config->sync.count == 0 || c->process.pid != 0 ||
+    if (c->ctx->config->sync.count == 0 || c->process.pid != 0 ||
         (c->started_ns != 0 && now_ns - c->started_ns < RESTART_PAUSE_NS))
         return;
     if (c->report.status.state == SYNC_STATE_NONE) {
@@ -284,41 +275,40 @@ static void start_if_due(struct sidecar *sc)
         c->heard_ns = now_ns;
     }
     c->started_ns = now_ns;
-    int r = start_process(sc);
+    int r = start_process(c);
 
     c->order_due = true;
     if (r >= 0) {
         send_order(c);
         return;
     }
-    log_end(sc, strerror(-r));
+    log_end(c, strerror(-r));
 }
 
-void sync_child_init(struct sidecar *sc)
+void sync_child_init(struct sync_child *c)
 {
-    sc->sync.process = CHILD_PROCESS_NONE;
-    pauses_init(&sc->pauses);
-    start_if_due(sc);
+    c->process = CHILD_PROCESS_NONE;
+    pauses_init(c->uses.pauses);
+    start_if_due(c);
 }
 
 /* ------------------------------------------------------------------ orders for the worker */
 
 /* Raises an alarm if the core stopped waiting before the worker stored or prepared the files. */
-static void report_missed_task(struct sidecar *sc)
+static void report_missed_task(struct sync_child *c)
 {
     static const struct problem late = {"The worker for files did not finish in time",
                                         "Check this host's disk, and run {check}"};
-    struct sync_child *c = &sc->sync;
     const struct problem *problem =
         c->report.status.problem.remedy[0] ? &c->report.status.problem : ADVISED_PROBLEM(late);
 
     if (c->order.task == LEASE_SYNC_FLUSH) {
-        c->missed_flush = sc->status_due = true;
-        publish_for_worker(sc, problem);
-        report_sync_note(sc, SYNC_NOTE_UNSTORED, true, problem);
+        c->missed_flush = c->ctx->status_due = true;
+        publish_for_worker(c, problem);
+        report_sync_note(c, SYNC_NOTE_UNSTORED, true, problem);
     } else if (c->order.task == LEASE_SYNC_PREPARE && c->report.answered_id != c->order.id &&
-               sc->lease.reason == LEASE_REASON_SYNC) {
-        report_sync_note(sc, SYNC_NOTE_FAILED, true, problem);
+               c->ctx->lease->reason == LEASE_REASON_SYNC) {
+        report_sync_note(c, SYNC_NOTE_FAILED, true, problem);
     }
 }
 
@@ -334,60 +324,53 @@ static void track_last_push(struct sync_child *c, const struct lease_sync_order 
         c->last_push = NULL;
 }
 
-void sync_child_update(struct sidecar *sc)
+void sync_child_update(struct sync_child *c)
 {
-    struct sync_child *c = &sc->sync;
-    struct lease_sync_order order = lease_sync_order(&sc->lease);
+    struct lease_sync_order order = lease_sync_order(c->ctx->lease);
 
-    if (!sc->lease.config.settings.syncs || lease_sync_order_equal(&order, &c->order))
+    if (!c->ctx->lease->config.settings.syncs || lease_sync_order_equal(&order, &c->order))
         return;
     if (c->order.task != LEASE_SYNC_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =
             c->missed_flush && c->order.task == LEASE_SYNC_PREPARE && c->report.status.problem.text[0];
     else if (order.id != c->order.id)
-        report_missed_task(sc);
+        report_missed_task(c);
     track_last_push(c, &order);
     c->order = order;
     c->order_due = true;
     send_order(c);
 }
 
-void sync_child_supervise(struct sidecar *sc)
+void sync_child_supervise(struct sync_child *c)
 {
-    struct sync_child *c = &sc->sync;
-
-    if (sc->config->sync.count == 0)
+    if (c->ctx->config->sync.count == 0)
         return;
-    start_if_due(sc);
+    start_if_due(c);
     send_order(c);
     if (c->process.pid != 0 && clocks_boot_ns() - c->started_ns >= STEADY_NS)
         c->deaths = 0;
     if (!c->silent && clocks_boot_ns() - c->heard_ns >= SILENCE_NS) {
         c->silent = true;
-        report_outage(sc, &silence);
+        report_outage(c, &silence);
     }
-    publish_if_worker_is_late(sc);
+    publish_if_worker_is_late(c);
 }
 
-void sync_child_reload(struct sidecar *sc)
+void sync_child_reload(struct sync_child *c)
 {
-    struct sync_child *c = &sc->sync;
-
-    if (sc->config->sync.count == 0) {
+    if (c->ctx->config->sync.count == 0) {
         child_process_close_socket(&c->process); /* the worker's last reports no longer count */
-        accept_report(sc, &(struct sync_report){});
+        accept_report(c, &(struct sync_report){});
     }
     c->started_ns = 0; /* restart at once, and do not log the kill as an error */
     child_process_kill(&c->process);
-    start_if_due(sc);
+    start_if_due(c);
 }
 
 /* Gives an idle worker time to close its database connection. Otherwise the server logs a warning. */
-void sync_child_end(struct sidecar *sc)
+void sync_child_end(struct sync_child *c)
 {
-    struct sync_child *c = &sc->sync;
-
-    pauses_disconnect(sc);
+    pauses_disconnect(c->uses.pauses);
     if (c->process.pid == 0)
         return;
     child_process_close_socket(&c->process);

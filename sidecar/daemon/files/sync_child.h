@@ -4,11 +4,18 @@
  * answers, events and status back. The event loop never waits for it.
  */
 #include "daemon/child_process.h"
+#include "daemon/context.h"
 #include "daemon/files/sync_messages.h"
 
-struct sidecar;
-
 struct sync_child {
+    struct context *ctx;
+    struct {
+        struct errors *errors;
+        struct history *history;
+        struct notifications *notifications;
+        struct pauses *pauses;
+    } uses;
+
     struct child_process process;
     uint64_t started_ns, heard_ns;
     uint64_t published_ns;         /* when we last told the database of unstored files, for the worker */
@@ -25,14 +32,14 @@ struct sync_child {
     unsigned deaths; /* workers in a row that died soon after their start */
 };
 
-void sync_child_init(struct sidecar *sidecar);
+void sync_child_init(struct sync_child *sync);
 /* Sends the order to the worker if it has changed. Call after each step of the core. */
-void sync_child_update(struct sidecar *sidecar);
+void sync_child_update(struct sync_child *sync);
 /* Restarts a worker that has ended, and reports a silent one. Call once a second. */
-void sync_child_supervise(struct sidecar *sidecar);
+void sync_child_supervise(struct sync_child *sync);
 /* Restarts the worker. Call when one of its options has changed. */
-void sync_child_reload(struct sidecar *sidecar);
-void sync_child_end(struct sidecar *sidecar);
+void sync_child_reload(struct sync_child *sync);
+void sync_child_end(struct sync_child *sync);
 
 static inline bool sync_child_allows_election(const struct sync_child *child)
 {

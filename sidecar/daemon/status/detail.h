@@ -1,11 +1,22 @@
 #pragma once
 /* Publishes this member's settings, its conditions and its last start (database/sql/member_detail.h). */
 #include "config/config.h"
+#include "daemon/context.h"
 #include "database/sql/member_detail.h"
 
-struct sidecar;
-
 struct detail {
+    struct context *ctx;
+    struct {
+        const struct escapes *escapes;
+        const struct fitness *fitness;
+        const struct floating_ips *floating_ips;
+        const struct hooks *hooks;
+        const struct packages *packages;
+        const struct starts *starts;
+        const struct sync_child *sync;
+        const struct tracking *tracking;
+    } uses;
+
     uint64_t sent_digest, sent_ns;
 };
 
@@ -13,7 +24,4 @@ struct detail {
  * Writes our row of the table member_detail if it has changed, or if the last read of the members showed
  * other values. Otherwise it sends nothing.
  */
-void detail_publish(struct sidecar *sidecar);
-
-/* Lists the names of the hooks in @path, which may be "". It can block: do not call it in the loop. */
-void detail_list_extra_hooks(const char *path, struct member_setting *ret);
+void detail_publish(struct detail *detail);

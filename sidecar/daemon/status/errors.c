@@ -5,7 +5,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "daemon/sidecar.h"
 #include "daemon/status/stall_status.h"
 #include "database/link/answer.h"
 #include "database/link/remedy.h"
@@ -18,36 +17,36 @@
 #define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
 
 /* The status shows this error, with its time, until the next error replaces it. */
-void errors_set_last(struct sidecar *sc, const char *format, ...)
+void errors_set_last(struct errors *e, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    vsnprintf(sc->errors.last, sizeof sc->errors.last, format, args);
-    utf8_sanitise(sc->errors.last);
+    vsnprintf(e->last, sizeof e->last, format, args);
+    utf8_sanitise(e->last);
     va_end(args);
-    sc->errors.last_at_s = (int64_t)time(NULL);
+    e->last_at_s = (int64_t)time(NULL);
 }
 
-static bool throttle(struct sidecar *sc, const char *text, uint64_t repeat_ns)
+static bool throttle(struct errors *e, const char *text, uint64_t repeat_ns)
 {
     uint64_t now = clocks_boot_ns();
     unsigned oldest = 0;
 
     for (unsigned i = 0; i < ERRORS_RECENT_MAX; i++) {
-        if (strcmp(sc->errors.recent[i].text, text) == 0 && now - sc->errors.recent[i].at_ns < repeat_ns)
+        if (strcmp(e->recent[i].text, text) == 0 && now - e->recent[i].at_ns < repeat_ns)
             return true;
-        if (sc->errors.recent[i].at_ns < sc->errors.recent[oldest].at_ns)
+        if (e->recent[i].at_ns < e->recent[oldest].at_ns)
             oldest = i;
     }
-    snprintf(sc->errors.recent[oldest].text, sizeof sc->errors.recent[oldest].text, "%s", text);
-    sc->errors.recent[oldest].at_ns = now;
+    snprintf(e->recent[oldest].text, sizeof e->recent[oldest].text, "%s", text);
+    e->recent[oldest].at_ns = now;
     return false;
 }
 
-bool errors_throttle(struct sidecar *sc, const char *text)
+bool errors_throttle(struct errors *e, const char *text)
 {
-    return throttle(sc, text, ERROR_REPEAT_NS);
+    return throttle(e, text, ERROR_REPEAT_NS);
 }
 
 /*
@@ -55,24 +54,25 @@ bool errors_throttle(struct sidecar *sc, const char *text)
  * They are not logged at all while the leader keeps its lease through the stall (R15): that case has its own
  * log lines.
  */
-static bool admit_to_log(struct sidecar *sc)
+static bool admit_to_log(struct errors *e)
 {
-    bool timeout = stall_status_is_stall_error(sc->errors.database_code);
-    bool long_stall = sc->clocks.fast_ns - stall_status_written_fast_ns(&sc->stall_status) > ERROR_REPEAT_NS;
+    bool timeout = stall_status_is_stall_error(e->database_code);
+    bool long_stall =
+        e->ctx->clocks.fast_ns - stall_status_written_fast_ns(e->uses.stall_status) > ERROR_REPEAT_NS;
 
-    if (timeout && lease_stalled(&sc->lease))
+    if (timeout && lease_stalled(e->ctx->lease))
         return false;
-    return !throttle(sc, sc->errors.last, timeout && long_stall ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
+    return !throttle(e, e->last, timeout && long_stall ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
 /* Each login fails until init has run, so this is logged seldom, and not for each endpoint. */
-static void log_old_schema(struct sidecar *sc, const struct client_answer *a)
+static void log_old_schema(struct errors *e, const struct client_answer *a)
 {
-    if (!throttle(sc, a->text, STALL_LOG_REPEAT_NS))
+    if (!throttle(e, a->text, STALL_LOG_REPEAT_NS))
         log_error("schema",
                   "This sidecar cannot use the database schema. It keeps running, but does not lead",
                   advise("Run {init} on one host. This member then joins by itself"),
-                  "lease=%s endpoint=%s why=%s", sc->config->name, a->endpoint, LOG_QUOTE(a->text));
+                  "lease=%s endpoint=%s why=%s", e->ctx->config->name, a->endpoint, LOG_QUOTE(a->text));
 }
 
 /* Early in a load, the lease can still be read. So only a write proves that such a load is over. */
@@ -86,40 +86,40 @@ static bool shows_open_lease(const struct errors *e, const struct client_answer 
 }
 
 /* Logs the begin of a load, its end, and the reopening of the lease, once each. */
-static void track_load(struct sidecar *sc, const struct client_answer *a)
+static void track_load(struct errors *e, const struct client_answer *a)
 {
-    struct errors *e = &sc->errors;
     unsigned code = answer_closed_by_load(a->error) ? a->error : shows_open_lease(e, a) ? 0 : e->load_code;
 
     if (code == e->load_code)
         return;
     e->load_code = code;
-    sc->status_due = true;
+    e->ctx->status_due = true;
     if (code == 0) {
-        sc->heartbeat_due = true;
+        e->ctx->heartbeat_due = true;
         log_info("reopened", "The load of a dump no longer closes the lease", NULL, "lease=%s",
-                 sc->config->name);
+                 e->ctx->config->name);
         return;
     }
     log_error(code == WORKER_ERROR_LOADING ? "loading" : "restored",
               code == WORKER_ERROR_LOADING ? "A dump is being loaded. No member can renew or take the lease"
                                            : "A dump has set the lease back. No member can renew or take it",
-              remedy_for(code), "lease=%s endpoint=%s", sc->config->name, a->endpoint ? a->endpoint : "-");
+              remedy_for(code), "lease=%s endpoint=%s", e->ctx->config->name,
+              a->endpoint ? a->endpoint : "-");
 }
 
-void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
+void errors_report_if_failed(struct errors *e, const struct client_answer *a)
 {
-    track_load(sc, a);
+    track_load(e, a);
     if (a->error == 0 || answer_closed_by_load(a->error))
         return;
-    sc->errors.database_code = a->error;
-    sc->errors.database_stage = a->stage;
-    errors_set_last(sc, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
+    e->database_code = a->error;
+    e->database_stage = a->stage;
+    errors_set_last(e, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
     if (a->error == WORKER_ERROR_OLD_SCHEMA)
-        log_old_schema(sc, a);
-    else if (admit_to_log(sc))
+        log_old_schema(e, a);
+    else if (admit_to_log(e))
         log_warning("database", "A database statement failed", NULL,
-                    "lease=%s endpoint=%s error=%u text=%s answer=%s", sc->config->name,
+                    "lease=%s endpoint=%s error=%u text=%s answer=%s", e->ctx->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""),
                     lease_result_name(a->outcome));
 }
@@ -129,14 +129,15 @@ const char *errors_database_remedy(const struct errors *errors)
     return remedy_at(errors->database_stage, errors->database_code);
 }
 
-void errors_report_timeout(struct sidecar *sc, const char *endpoint, enum answer_stage stage)
+void errors_report_timeout(struct errors *e, const char *endpoint, enum answer_stage stage)
 {
     if (!endpoint)
         return;
-    sc->errors.database_code = CR_SERVER_LOST;
-    sc->errors.database_stage = stage;
-    errors_set_last(sc, "%s: no answer in time", endpoint);
-    if (admit_to_log(sc))
+    e->database_code = CR_SERVER_LOST;
+    e->database_stage = stage;
+    errors_set_last(e, "%s: no answer in time", endpoint);
+    if (admit_to_log(e))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,
-                    "lease=%s endpoint=%s error=0 text=\"no answer in time\"", sc->config->name, endpoint);
+                    "lease=%s endpoint=%s error=0 text=\"no answer in time\"", e->ctx->config->name,
+                    endpoint);
 }

@@ -7,14 +7,12 @@
 #include "daemon/address/floating_ips.h"
 #include "daemon/address/tracking.h"
 #include "daemon/controller/guardian.h"
-#include "daemon/controller/hooks.h"
+#include "daemon/controller/hook_setup.h"
 #include "daemon/controller/packages.h"
-#include "daemon/event_queue.h"
 #include "daemon/files/sync_child.h"
 #include "daemon/pollers.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
-#include "daemon/status/detail.h"
+#include "daemon/status/extra_hooks.h"
 #include "daemon/status/own_address.h"
 #include "database/link/answer.h"
 #include "database/link/remedy.h"
@@ -29,112 +27,113 @@
  * Updates the conditions that say what this member waits for: a package upgrade, the synced files, or its
  * first checks. Any step of the core may change them.
  */
-static void update_waits(struct sidecar *sc)
+static void update_waits(struct fitness *f)
 {
     static const struct problem package = {"a package manager has stopped it here, and still runs",
                                            "let that finish"};
-    const struct problem *files = &sync_child_status(&sc->sync)->problem;
-    bool lacks_files = !sync_child_allows_election(&sc->sync);
-    bool unchecked = clocks_boot_ns() < sc->fitness.start_wait_end_ns ||
-                     floating_ips_unchecked(&sc->floating_ips) || tracking_is_unchecked(&sc->tracking);
+    const struct problem *files = &sync_child_status(f->uses.sync)->problem;
+    bool lacks_files = !sync_child_allows_election(f->uses.sync);
+    bool unchecked = clocks_boot_ns() < f->start_wait_end_ns ||
+                     floating_ips_unchecked(f->uses.floating_ips) || tracking_is_unchecked(f->uses.tracking);
 
-    condition_set_each(sc, CONDITION_PACKAGE, &package,
-                       packages_is_waiting(&sc->packages) && !sc->lease.holding);
-    condition_set_each(sc, CONDITION_FILES, files, lacks_files && files->remedy[0]);
-    condition_set_if(sc, lacks_files && !condition_holds(sc, CONDITION_FILES), CONDITION_FILES_UNCHECKED,
-                     files->text);
-    condition_set_if(sc, unchecked, CONDITION_START_UNCHECKED, "");
+    condition_set_each(f->ctx, CONDITION_PACKAGE, &package,
+                       packages_is_waiting(f->uses.packages) && !f->ctx->lease->holding);
+    condition_set_each(f->ctx, CONDITION_FILES, files, lacks_files && files->remedy[0]);
+    condition_set_if(f->ctx, lacks_files && !condition_holds(f->ctx, CONDITION_FILES),
+                     CONDITION_FILES_UNCHECKED, files->text);
+    condition_set_if(f->ctx, unchecked, CONDITION_START_UNCHECKED, "");
 }
 
-void fitness_report_if_changed(struct sidecar *sc)
+void fitness_report_if_changed(struct fitness *f)
 {
-    if (sc->lease.exited || !sc->fitness.started)
+    if (f->ctx->lease->exited || !f->started)
         return;
-    update_waits(sc);
-    bool fit = conditions_allow_election(&sc->conditions, sc->lease.adoption.until_fast_ns != 0);
+    update_waits(f);
+    bool fit = conditions_allow_election(&f->ctx->conditions, f->ctx->lease->adoption.until_fast_ns != 0);
     const struct lease_fitness now = {
         .fit = fit,
         .cannot_start =
-            !fit && conditions_prevent_start(&sc->conditions, packages_restart_is_due(&sc->packages)),
-        .cannot_claim = conditions_first(&sc->conditions, EFFECT_RANKS_LAST) != NULL,
-        .address_lost = floating_ips_lost_for_good(&sc->floating_ips),
-        .tracked_down = tracking_is_down(&sc->tracking),
-        .upgrading = packages_is_waiting(&sc->packages)};
+            !fit && conditions_prevent_start(&f->ctx->conditions, packages_restart_is_due(f->uses.packages)),
+        .cannot_claim = conditions_first(&f->ctx->conditions, EFFECT_RANKS_LAST) != NULL,
+        .address_lost = floating_ips_lost_for_good(f->uses.floating_ips),
+        .tracked_down = tracking_is_down(f->uses.tracking),
+        .upgrading = packages_is_waiting(f->uses.packages)};
 
-    if (memcmp(&now, &sc->fitness.reported, sizeof now) == 0)
+    if (memcmp(&now, &f->reported, sizeof now) == 0)
         return;
-    sc->fitness.reported = now;
-    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_FITNESS, .fitness = now});
-    sc->heartbeat_due = true; /* fitness affects the ranking */
-    sc->status_due = true;
+    f->reported = now;
+    event_queue_push(&f->ctx->events, &(struct lease_event){.type = LEASE_EVENT_FITNESS, .fitness = now});
+    f->ctx->heartbeat_due = true; /* fitness affects the ranking */
+    f->ctx->status_due = true;
 }
 
 /* ---------------------------------------------------------------- database and watchdog */
 
-static void log_reach(const struct sidecar *sc, const char *endpoint, const char *reason)
+static void log_reach(const struct fitness *f, const char *endpoint, const char *reason)
 {
     if (reason)
         log_warning("reach",
-                    sc->lease.role == LEASE_LEADER
+                    f->ctx->lease->role == LEASE_LEADER
                         ? "The controller's database node does not answer. This member keeps the lease, but "
                           "cannot be elected again until the node answers"
                         : "The controller's database node does not answer. This member does not compete for "
                           "the lease",
                     "Check that node. " REMEDY_OTHER_NODE,
-                    "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s", sc->config->name,
-                    sc->config->member, endpoint, LOG_QUOTE(reason));
+                    "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s", f->ctx->config->name,
+                    f->ctx->config->member, endpoint, LOG_QUOTE(reason));
     else
         log_info("reach", "The controller's database node answers", NULL,
-                 "lease=%s member=%s controller_endpoint=%s may_lead=yes", sc->config->name,
-                 sc->config->member, endpoint);
+                 "lease=%s member=%s controller_endpoint=%s may_lead=yes", f->ctx->config->name,
+                 f->ctx->config->member, endpoint);
 }
 
-static void update_reach(struct sidecar *sc, const char *endpoint)
+static void update_reach(struct fitness *f, const char *endpoint)
 {
-    const char *reason = client_unreachable_reason(sc->client);
-    const char *remedy = client_unreachable_remedy(sc->client);
+    const char *reason = client_unreachable_reason(f->ctx->client);
+    const char *remedy = client_unreachable_remedy(f->ctx->client);
 
     if (reason && !reason[0])
         return; /* not tested yet */
-    if (condition_holds(sc, CONDITION_NODE_SILENT) == !reason)
-        log_reach(sc, endpoint, reason);
-    condition_clear(sc, CONDITION_NODE_UNCHECKED);
+    if (condition_holds(f->ctx, CONDITION_NODE_SILENT) == !reason)
+        log_reach(f, endpoint, reason);
+    condition_clear(f->ctx, CONDITION_NODE_UNCHECKED);
     if (reason)
-        condition_set(sc, CONDITION_NODE_SILENT, FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", endpoint, reason),
+        condition_set(f->ctx, CONDITION_NODE_SILENT, FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", endpoint, reason),
                       FORMAT(PROBLEM_TEXT_SIZE, "%s%s" REMEDY_OTHER_NODE, remedy ?: "", remedy ? ". " : ""));
     else
-        condition_clear(sc, CONDITION_NODE_SILENT);
+        condition_clear(f->ctx, CONDITION_NODE_SILENT);
 }
 
-void fitness_update_endpoint(struct sidecar *sc)
+void fitness_update_endpoint(struct fitness *f)
 {
-    const char *endpoint = config_controller_endpoint(sc->config);
+    const char *endpoint = config_controller_endpoint(f->ctx->config);
 
-    if (client_lacks_selftest(sc->client))
-        condition_set(sc, CONDITION_SELFTEST,
+    if (client_lacks_selftest(f->ctx->client))
+        condition_set(f->ctx, CONDITION_SELFTEST,
                       "Percona XtraDB Cluster needs a passed selftest, and this cluster has none",
                       advise("Run {selftest}"));
     else
-        condition_clear(sc, CONDITION_SELFTEST);
-    if (client_controller_node_read_only(sc->client))
-        condition_set(sc, CONDITION_READ_ONLY,
+        condition_clear(f->ctx, CONDITION_SELFTEST);
+    if (client_controller_node_read_only(f->ctx->client))
+        condition_set(f->ctx, CONDITION_READ_ONLY,
                       FORMAT(200, "read_only is on at its database node, %.120s", endpoint),
                       remedy_for(ER_OPTION_PREVENTS_STATEMENT));
     else
-        condition_clear(sc, CONDITION_READ_ONLY);
-    update_reach(sc, endpoint);
+        condition_clear(f->ctx, CONDITION_READ_ONLY);
+    update_reach(f, endpoint);
 }
 
-void fitness_update_watchdog(struct sidecar *sc)
+void fitness_update_watchdog(struct fitness *f)
 {
-    const char *fault = config_requires_watchdog(sc->config) ? guardian_watchdog_fault(sc) : NULL;
+    const char *fault =
+        config_requires_watchdog(f->ctx->config) ? guardian_watchdog_fault(f->uses.guardian) : NULL;
 
     if (fault)
-        condition_set(sc, CONDITION_WATCHDOG,
-                      FORMAT(PROBLEM_TEXT_SIZE, "%s cannot be used: %s", sc->config->watchdog_device, fault),
-                      NULL);
+        condition_set(
+            f->ctx, CONDITION_WATCHDOG,
+            FORMAT(PROBLEM_TEXT_SIZE, "%s cannot be used: %s", f->ctx->config->watchdog_device, fault), NULL);
     else
-        condition_clear(sc, CONDITION_WATCHDOG);
+        condition_clear(f->ctx, CONDITION_WATCHDOG);
 }
 
 /* ---------------------------------------------------------------- precheck */
@@ -150,11 +149,11 @@ static void keep_first_line(void *userdata, const char *line)
 /* Runs the precheck hook, in a background thread. It needs no lock: it reads only constant data. */
 static void run_precheck(void *userdata, struct poller_result *ret)
 {
-    const struct sidecar *sc = userdata;
-    const struct config *c = sc->config;
-    struct hook_facts facts = hooks_make_facts(sc);
-    struct hook_spec spec =
-        hooks_make_spec(sc, HOOK_PRECHECK, c->precheck, sc->cgroups.precheck, c->timing.check_budget_ns);
+    const struct fitness *f = userdata;
+    const struct config *c = f->ctx->config;
+    struct hook_facts facts = hook_setup_facts(f->ctx);
+    struct hook_spec spec = hook_setup_spec(f->ctx, HOOK_PRECHECK, c->precheck, f->ctx->cgroups.precheck,
+                                            c->timing.check_budget_ns);
     enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
 
     ret->ok = outcome == HOOK_OK;
@@ -168,15 +167,14 @@ static void run_precheck(void *userdata, struct poller_result *ret)
 
 static void on_precheck(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct fitness *f = &sc->fitness;
+    struct fitness *f = userdata;
     struct poller_result result;
 
     if (!poller_take_result(f->precheck, &result))
         return;
-    counters_add_hook_run(&sc->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
-    condition_set_if(sc, !result.ok, CONDITION_PRECHECK, result.text);
-    condition_clear(sc, CONDITION_PRECHECK_UNCHECKED);
+    counters_add_hook_run(&f->ctx->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
+    condition_set_if(f->ctx, !result.ok, CONDITION_PRECHECK, result.text);
+    condition_clear(f->ctx, CONDITION_PRECHECK_UNCHECKED);
 }
 
 /* ---------------------------------------------------------------- start check */
@@ -184,52 +182,51 @@ static void on_precheck(void *userdata)
 /* Runs the start check, in a background thread. Also lists the extra hooks, and looks up our address. */
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
-    struct sidecar *sc = userdata;
+    struct fitness *f = userdata;
     struct member_setting extra_hooks;
 
-    pthread_mutex_lock(&sc->config_lock);
-    strcpy(sc->fitness.start_check.extra_hooks, sc->config->extra_hooks);
-    pthread_mutex_unlock(&sc->config_lock);
-    detail_list_extra_hooks(sc->fitness.start_check.extra_hooks, &extra_hooks);
-    pthread_mutex_lock(&sc->config_lock);
-    sc->fitness.listed_extra_hooks = extra_hooks;
-    pthread_mutex_unlock(&sc->config_lock);
-    own_address_find(sc);
-    ret->ok = !start_check_fails(&sc->fitness.start_check, sc->config, &ret->problem);
+    pthread_mutex_lock(&f->ctx->config_lock);
+    strcpy(f->start_check.extra_hooks, f->ctx->config->extra_hooks);
+    pthread_mutex_unlock(&f->ctx->config_lock);
+    extra_hooks_list(f->start_check.extra_hooks, &extra_hooks);
+    pthread_mutex_lock(&f->ctx->config_lock);
+    f->listed_extra_hooks = extra_hooks;
+    pthread_mutex_unlock(&f->ctx->config_lock);
+    own_address_find(f->uses.own_address);
+    ret->ok = !start_check_fails(&f->start_check, f->ctx->config, &ret->problem);
 }
 
 static void on_start_check(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct fitness *f = &sc->fitness;
+    struct fitness *f = userdata;
     struct poller_result result;
 
     if (!poller_take_result(f->start_poller, &result))
         return;
-    pthread_mutex_lock(&sc->config_lock);
+    pthread_mutex_lock(&f->ctx->config_lock);
     f->extra_hooks = f->listed_extra_hooks;
-    pthread_mutex_unlock(&sc->config_lock);
+    pthread_mutex_unlock(&f->ctx->config_lock);
     f->start_wait_end_ns = 0;
-    condition_set_each(sc, CONDITION_START_CHECK, &result.problem, result.ok ? 0 : 1);
-    own_address_update(sc);
+    condition_set_each(f->ctx, CONDITION_START_CHECK, &result.problem, result.ok ? 0 : 1);
+    own_address_update(f->uses.own_address);
 }
 
-void fitness_note_save_failed(struct sidecar *sc)
+void fitness_note_save_failed(struct fitness *f)
 {
-    atomic_store(&sc->fitness.start_check.save_failed, true);
+    atomic_store(&f->start_check.save_failed, true);
 }
 
 /* ---------------------------------------------------------------- start and end */
 
-void fitness_start(struct sidecar *sc)
+void fitness_start(struct fitness *f)
 {
-    sc->fitness.start_wait_end_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
-    sc->fitness.started = true;
-    condition_set(sc, CONDITION_NODE_UNCHECKED, "", NULL);
-    condition_set_if(sc, sc->config->precheck[0], CONDITION_PRECHECK_UNCHECKED, "");
-    pollers_start(sc, "start", run_start_check, on_start_check, &sc->fitness.start_poller);
-    if (sc->config->precheck[0])
-        pollers_start(sc, "precheck", run_precheck, on_precheck, &sc->fitness.precheck);
+    f->start_wait_end_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
+    f->started = true;
+    condition_set(f->ctx, CONDITION_NODE_UNCHECKED, "", NULL);
+    condition_set_if(f->ctx, f->ctx->config->precheck[0], CONDITION_PRECHECK_UNCHECKED, "");
+    pollers_start(f->ctx, "start", run_start_check, on_start_check, f, &f->start_poller);
+    if (f->ctx->config->precheck[0])
+        pollers_start(f->ctx, "precheck", run_precheck, on_precheck, f, &f->precheck);
 }
 
 void fitness_end(struct fitness *f)

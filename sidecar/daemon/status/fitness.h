@@ -4,13 +4,22 @@
  * the conditions that belong to no other module: those of the controller's database node, the watchdog, the
  * precheck hook and the start check.
  */
+#include "daemon/context.h"
 #include "daemon/controller/start_check.h"
 #include "database/sql/rows.h"
 #include "util/poller.h"
 
-struct sidecar;
-
 struct fitness {
+    struct context *ctx;
+    struct {
+        const struct floating_ips *floating_ips;
+        const struct guardian_link *guardian;
+        struct own_address *own_address;
+        const struct packages *packages;
+        const struct sync_child *sync;
+        const struct tracking *tracking;
+    } uses;
+
     bool started;
     struct lease_fitness reported; /* as last reported to the core */
     struct poller *precheck;       /* NULL: none is configured */
@@ -24,22 +33,22 @@ struct fitness {
 };
 
 /* Starts the pollers. If a configured precheck cannot start, this member never leads. */
-void fitness_start(struct sidecar *sidecar);
+void fitness_start(struct fitness *fitness);
 void fitness_end(struct fitness *fitness);
 
-void fitness_report_if_changed(struct sidecar *sidecar);
+void fitness_report_if_changed(struct fitness *fitness);
 /*
  * Updates the conditions about the controller's database node. Call after each answer of the database, and
  * once a second.
  */
-void fitness_update_endpoint(struct sidecar *sidecar);
+void fitness_update_endpoint(struct fitness *fitness);
 /*
  * Sets or clears the condition for an unusable watchdog. Call after each message from the guardian, which
  * feeds the watchdog.
  */
-void fitness_update_watchdog(struct sidecar *sidecar);
+void fitness_update_watchdog(struct fitness *fitness);
 /* Makes the next start check test state_dir. Call when the state file could not be written. */
-void fitness_note_save_failed(struct sidecar *sidecar);
+void fitness_note_save_failed(struct fitness *fitness);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

@@ -1,12 +1,12 @@
 #include "daemon/status/lease_facts.h"
 
 #include "daemon/controller/copy_watch.h"
-#include "daemon/sidecar.h"
+#include "daemon/history.h"
 #include "daemon/status/errors.h"
-#include "daemon/status/status.h"
 #include "database/link/dump_load.h"
 #include "database/link/remedy.h"
 #include "report/lease_report.h"
+#include "report/view.h"
 #include "util/format.h"
 
 #define CRASHES_QUERY_TICKS     3
@@ -14,47 +14,47 @@
 #define OPEN_ALARMS_INTERVAL_NS (5 * LEASE_NS_PER_S)
 #define ALARMS_VALID_NS         (3 * ALARMS_INTERVAL_NS)
 
-static struct crash_loop_window configured_window(const struct sidecar *sc)
+static struct crash_loop_window configured_window(const struct known_facts *k)
 {
-    return crash_loop_window(&sc->config->timing, sc->config->restart_window_ns);
+    return crash_loop_window(&k->ctx->config->timing, k->ctx->config->restart_window_ns);
 }
 
 /*
  * Queries the crashes only when the epoch has changed, because each restart after a crash raises it. Also
  * repeats the query during a known crash loop, to notice its end.
  */
-static void query_crashes_if_due(struct sidecar *sc)
+static void query_crashes_if_due(struct known_facts *k, const struct lease_report *report)
 {
-    struct known_facts *k = &sc->facts;
-    bool at_rest = report_has(&status_view(&sc->status)->report, REPORT_LEADER) &&
-                   !report_has(&status_view(&sc->status)->report, REPORT_CRASH_LOOP);
+    bool at_rest = report_has(report, REPORT_LEADER) && !report_has(report, REPORT_CRASH_LOOP);
 
     if (++k->ticks % CRASHES_QUERY_TICKS != 0 ||
-        (k->known_epoch == sc->lease.epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
+        (k->known_epoch == k->ctx->lease->epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
         return;
-    if (client_read_crash_loop(sc->client, configured_window(sc)) == 0)
-        k->queried_epoch = sc->lease.epoch_seen;
+    if (client_read_crash_loop(k->ctx->client, configured_window(k)) == 0)
+        k->queried_epoch = k->ctx->lease->epoch_seen;
 }
 
-void lease_facts_query_if_due(struct sidecar *sc)
+void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *report)
 {
-    struct known_facts *k = &sc->facts;
     uint64_t now_ns = clocks_boot_ns();
+    uint64_t own_alarms = history_alarm_count(k->uses.history);
     uint64_t interval_ns = k->summary.alarms.total > 0 ? OPEN_ALARMS_INTERVAL_NS : ALARMS_INTERVAL_NS;
 
-    if (sc->exiting || k->members_read_ns == 0 || client_overload_pause_ns(sc->client) != 0)
+    if (k->ctx->exiting || k->members_read_ns == 0 || client_overload_pause_ns(k->ctx->client) != 0)
         return;
-    query_crashes_if_due(sc);
-    if ((k->alarms_asked_ns == 0 || now_ns - k->alarms_asked_ns >= interval_ns) &&
-        client_read_alarms(sc->client) == 0)
+    query_crashes_if_due(k, report);
+    if ((k->alarms_asked_ns == 0 || own_alarms != k->own_alarms ||
+         now_ns - k->alarms_asked_ns >= interval_ns) &&
+        client_read_alarms(k->ctx->client) == 0) {
         k->alarms_asked_ns = now_ns;
+        k->own_alarms = own_alarms;
+    }
 }
 
 /* Stores the result of a query. A failed query leaves the previous result in place. */
-void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a)
+void lease_facts_record_answer(struct known_facts *k, const struct client_answer *a)
 {
     const struct table *table = a->outcome == LEASE_RESULT_OK && a->table ? *a->table : NULL;
-    struct known_facts *k = &sc->facts;
 
     if (table && a->kind == CLIENT_MEMBERS) {
         rows_hold_decode(table, ROWS_COLUMN_HOLD, &k->summary.hold);
@@ -63,7 +63,7 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
         open_alarms_decode(table, &k->summary.alarms);
         k->alarms_read_ns = clocks_boot_ns();
     } else if (table && a->kind == CLIENT_CRASH_LOOP) {
-        crash_loop_decode(table, configured_window(sc), &k->summary.crash_loop);
+        crash_loop_decode(table, configured_window(k), &k->summary.crash_loop);
         /*
          * A crash may reach the history after the new epoch is visible. So if there are crashes, query twice
          * before this epoch counts as known.
@@ -73,7 +73,7 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
         k->answered_epoch = k->queried_epoch;
     }
     if (a->kind == CLIENT_ALARMS)
-        copy_watch_observe_alarms(sc, table ? &k->summary.alarms : NULL);
+        copy_watch_observe_alarms(k->uses.copy_watch, table ? &k->summary.alarms : NULL);
 }
 
 /* Corrects @hold, as last read from the database. We hold the lease, so our own state in @v is newer. */
@@ -90,13 +90,12 @@ static bool is_older_than(uint64_t read_ns, uint64_t limit_ns)
     return read_ns == 0 || clocks_boot_ns() - read_ns > limit_ns;
 }
 
-void lease_facts_make_report(struct sidecar *sc, struct view *v)
+void lease_facts_make_report(struct known_facts *k, struct view *v)
 {
     static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* static: unused entries cost no memory */
     static struct sync_summary files;
-    struct known_facts *k = &sc->facts;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};
-    struct lease_facts facts = {.lease = sc->config->name,
+    struct lease_facts facts = {.lease = k->ctx->config->name,
                                 .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,
                                 .members = members,
                                 .summary = &k->summary,
@@ -105,13 +104,13 @@ void lease_facts_make_report(struct sidecar *sc, struct view *v)
                                                (!v->row_known || view_database_is_silent(v, &now)),
                                 .members_unknown = is_older_than(k->members_read_ns, 2 * v->timing.ttl_ns),
                                 .alarms_unknown = is_older_than(k->alarms_read_ns, ALARMS_VALID_NS),
-                                .local = {.member = sc->config->member,
+                                .local = {.member = k->ctx->config->member,
                                           .runs = true,
                                           .leads = v->role == LEASE_LEADER,
                                           .reason = v->details.why_not[0] ? v->details.why_not : NULL,
                                           .remedy = v->details.remedy[0] ? v->details.remedy : NULL}};
-    unsigned load = errors_load_code(&sc->errors);
-    const struct rows_member *read = client_members(sc->client, &facts.member_count);
+    unsigned load = errors_load_code(k->uses.errors);
+    const struct rows_member *read = client_members(k->ctx->client, &facts.member_count);
 
     memcpy(members, read, facts.member_count * sizeof *read);
     facts.context = view_update_members(v, &now, members, &facts.member_count);
@@ -119,8 +118,8 @@ void lease_facts_make_report(struct sidecar *sc, struct view *v)
     if (facts.context.freshness.stale_ms == 0 &&
         member_status_leader_unknown(&facts.context, members, facts.member_count))
         facts.members_unknown = true;
-    k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(sc->client), 0);
-    if (sc->lease.holding)
+    k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(k->ctx->client), 0);
+    if (k->ctx->lease->holding)
         update_own_hold(v, &k->summary.hold);
     v->details.crash_loop = k->summary.crash_loop;
     v->details.alarms = k->summary.alarms;

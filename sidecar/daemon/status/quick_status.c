@@ -1,6 +1,6 @@
 #include "daemon/status/quick_status.h"
 
-#include "daemon/sidecar.h"
+#include "daemon/reload.h"
 #include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/clocks.h"
@@ -37,14 +37,14 @@ static const struct reason no_standby = {
     "no standby uses it", "upgrade the standbys if they need that, and give them quick_ttl, too" TURN_OFF};
 
 /* A member that has published this condition gives its own cause. */
-static bool all_standbys_are_slow(const struct sidecar *sc)
+static bool all_standbys_are_slow(const struct quick_status *s)
 {
-    uint64_t limit_ms = lease_timing_quick_failover_ns(&sc->config->timing) / LEASE_NS_PER_MS;
-    const struct lease *l = &sc->lease;
+    uint64_t limit_ms = lease_timing_quick_failover_ns(&s->ctx->config->timing) / LEASE_NS_PER_MS;
+    const struct lease *l = s->ctx->lease;
     bool any = false;
 
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct rows_member *m = client_member_info(sc->client, p->member.name);
+        const struct rows_member *m = client_member_info(s->ctx->client, p->member.name);
 
         if (!m || !lease_peer_alive(l, p) || !rows_member_has_role(m, "follower") || !m->has_takeover)
             continue;
@@ -56,10 +56,10 @@ static bool all_standbys_are_slow(const struct sidecar *sc)
 }
 
 /* NULL: the quick ttl is used, or a hold or another member's finding explains why not. */
-static const struct reason *find_reason(const struct sidecar *sc)
+static const struct reason *find_reason(const struct quick_status *s)
 {
-    const struct lease *l = &sc->lease;
-    const struct rows_member *holder = client_member_info(sc->client, l->row.holder);
+    const struct lease *l = s->ctx->lease;
+    const struct rows_member *holder = client_member_info(s->ctx->client, l->row.holder);
     enum lease_quick_cause cause = lease_quick_cause(l);
     bool in_hold = l->row.pulse_ttl_ms != 0 || l->row.ttl_ms * LEASE_NS_PER_MS > l->config.timing.ttl_ns;
 
@@ -71,19 +71,20 @@ static const struct reason *find_reason(const struct sidecar *sc)
     if (cause != LEASE_QUICK_USED)
         return &own_reasons[cause];
     /* A leader that waits for its restart may be the last to have a quick ttl. It advises the handover. */
-    return l->role == LEASE_LEADER && !sc->wants_restart && all_standbys_are_slow(sc) ? &no_standby : NULL;
+    return l->role == LEASE_LEADER && !reload_wants_restart(s->uses.reload) && all_standbys_are_slow(s)
+               ? &no_standby
+               : NULL;
 }
 
-void quick_status_update(struct sidecar *sc)
+void quick_status_update(struct quick_status *s)
 {
-    const struct lease_timing *t = &sc->config->timing;
-    const struct reason *reason = t->quick_ttl_ns != 0 ? find_reason(sc) : NULL;
-    struct quick_status *s = &sc->quick_status;
+    const struct lease_timing *t = &s->ctx->config->timing;
+    const struct reason *reason = t->quick_ttl_ns != 0 ? find_reason(s) : NULL;
     uint64_t now_ns = clocks_boot_ns(), patience_ns = 2 * lease_timing_heartbeat_ns(t);
 
     if (!reason) {
         s->unused_since_ns = 0;
-        condition_clear(sc, CONDITION_QUICK_UNUSED);
+        condition_clear(s->ctx, CONDITION_QUICK_UNUSED);
         return;
     }
     s->unused_since_ns = s->unused_since_ns ?: now_ns;
@@ -92,7 +93,7 @@ void quick_status_update(struct sidecar *sc)
     /* A new leader needs a moment for its first offer, and the standbys' rows show it a heartbeat later. */
     if (now_ns - s->unused_since_ns >= patience_ns + t->quick_ttl_ns / 2)
         condition_set(
-            sc, CONDITION_QUICK_UNUSED,
+            s->ctx, CONDITION_QUICK_UNUSED,
             FORMAT(PROBLEM_TEXT_SIZE, "%.1f s: %s", (double)lease_timing_failover_ns(t) / 1e9, reason->cause),
             advise(reason->remedy));
 }

@@ -1,9 +1,8 @@
 #pragma once
 /* Tells the database client how often to rehearse, and reports failures as problems of this member (R36). */
-
-struct sidecar;
+#include "daemon/context.h"
 
 /* Reports the results so far, and plans the next rehearsal. Call once a second, after client_tick(). */
-void rehearsals_tick(struct sidecar *sidecar);
+void rehearsals_tick(struct context *ctx);
 /* Reports the results if the rehearsal has ended. Call after client_dispatch(). */
-void rehearsals_update(struct sidecar *sidecar);
+void rehearsals_update(struct context *ctx);

@@ -5,7 +5,6 @@
 #include <mysqld_error.h>
 #include <string.h>
 
-#include "daemon/sidecar.h"
 #include "database/link/answer.h"
 #include "database/link/worker.h"
 #include "util/log.h"
@@ -19,10 +18,10 @@ bool stall_status_is_stall_error(unsigned error)
  * When did the holder write its last heartbeat? Returns the earlier of two estimates, or 0. The time when we
  * saw it change may be long after the write. The age in its row depends on wall clocks, which may differ.
  */
-static uint64_t holder_last_heartbeat_ns(const struct sidecar *sc)
+static uint64_t holder_last_heartbeat_ns(const struct stall_status *s)
 {
-    const struct lease *l = &sc->lease;
-    const struct rows_member *info = client_member_info(sc->client, l->row.holder);
+    const struct lease *l = s->ctx->lease;
+    const struct rows_member *info = client_member_info(s->ctx->client, l->row.holder);
 
     if (!info || !rows_member_has_role(info, "leader") || info->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
         return 0;
@@ -34,26 +33,25 @@ static uint64_t holder_last_heartbeat_ns(const struct sidecar *sc)
     return 0;
 }
 
-void stall_status_track_writes(struct sidecar *sc, const struct client_answer *a)
+void stall_status_track_writes(struct stall_status *s, const struct client_answer *a)
 {
-    struct stall_status *s = &sc->stall_status;
     bool is_write = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
 
     if (s->written_fast_ns == 0 || (is_write && !stall_status_is_stall_error(a->error))) {
-        clocks_sample(&sc->clocks);
-        s->written_fast_ns = sc->clocks.fast_ns;
+        clocks_sample(&s->ctx->clocks);
+        s->written_fast_ns = s->ctx->clocks.fast_ns;
     }
 }
 
-void stall_status_track_holder(struct sidecar *sc)
+void stall_status_track_holder(struct stall_status *s)
 {
-    sc->stall_status.holder_heartbeat_slow_ns = holder_last_heartbeat_ns(sc);
+    s->holder_heartbeat_slow_ns = holder_last_heartbeat_ns(s);
 }
 
-uint64_t stall_status_holder_seen_ns(const struct sidecar *sc)
+uint64_t stall_status_holder_seen_ns(const struct stall_status *s)
 {
-    const struct lease *l = &sc->lease;
-    uint64_t beat_ns = sc->stall_status.holder_heartbeat_slow_ns;
+    const struct lease *l = s->ctx->lease;
+    uint64_t beat_ns = s->holder_heartbeat_slow_ns;
     uint64_t seen_ns =
         l->pulse.seen_slow_ns > l->watch.since_slow_ns ? l->pulse.seen_slow_ns : l->watch.since_slow_ns;
 
@@ -75,18 +73,18 @@ static bool holder_leads_in_stall(const struct lease *l)
                       : l->row.state == LEASE_ROW_HELD;
 }
 
-struct freshness stall_status_freshness(const struct sidecar *sc)
+struct freshness stall_status_freshness(const struct stall_status *s)
 {
-    const struct lease *l = &sc->lease;
+    const struct lease *l = s->ctx->lease;
     const struct lease_timing *t = &l->config.timing;
-    uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = sc->stall_status.written_fast_ns;
+    uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = s->written_fast_ns;
 
     if (holder_leads_in_stall(l))
         return (struct freshness){.stale_ms = lease_stall_ns(l) / LEASE_NS_PER_MS,
                                   .evidence = EVIDENCE_PULSE};
 
     /* Reads work, but we see neither our own writes nor the holder's commit. */
-    uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(sc);
+    uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(s);
     bool reads_work = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
 
     if (!l->holding && reads_work && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
@@ -99,10 +97,9 @@ struct freshness stall_status_freshness(const struct sidecar *sc)
  * Logs a stall at intervals. The holder skips the first line, because notes.c has logged the stall's
  * beginning.
  */
-static void log_stall(struct sidecar *sc)
+static void log_stall(struct stall_status *s)
 {
-    struct stall_status *s = &sc->stall_status;
-    const struct lease *l = &sc->lease;
+    const struct lease *l = s->ctx->lease;
     bool first = s->logged_fast_ns == 0;
 
     if (!first && l->now.fast_ns - s->logged_fast_ns < STALL_LOG_REPEAT_NS)
@@ -110,26 +107,25 @@ static void log_stall(struct sidecar *sc)
     s->logged_fast_ns = l->now.fast_ns;
     if (!first || !l->holding)
         log_warning("write-stall", "Writes are stalled; the leader keeps leading", NULL,
-                    "lease=%s leader=%s stalled_s=%" PRIu64, sc->config->name, l->row.holder,
+                    "lease=%s leader=%s stalled_s=%" PRIu64, s->ctx->config->name, l->row.holder,
                     lease_stall_ns(l) / LEASE_NS_PER_S);
 }
 
-void stall_status_update(struct sidecar *sc)
+void stall_status_update(struct stall_status *s)
 {
-    struct stall_status *s = &sc->stall_status;
-    const struct lease *l = &sc->lease;
+    const struct lease *l = s->ctx->lease;
     bool pulsing = holder_leads_in_stall(l);
     bool renewed = l->holding ? l->stall.since_fast_ns == 0 : l->pulse.seen_slow_ns == 0;
 
     if (l->stall.since_fast_ns != 0)
         s->began_fast_ns = l->stall.since_fast_ns;
     if (pulsing) {
-        log_stall(sc);
+        log_stall(s);
     } else if (renewed) {
         s->logged_fast_ns = 0;
     }
     if (pulsing != s->holder_pulsing && !l->exited) {
         s->holder_pulsing = pulsing;
-        sc->status_due = true;
+        s->ctx->status_due = true;
     }
 }

@@ -14,7 +14,6 @@
 #include "daemon/failback.h"
 #include "daemon/files/sync_child.h"
 #include "daemon/reload.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/errors.h"
 #include "daemon/status/lease_facts.h"
 #include "daemon/status/stall_status.h"
@@ -39,9 +38,9 @@ static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNIT
 
 /* ---------------------------------------------------------------- collecting */
 
-static void collect_leadership(const struct sidecar *sc, struct view *v)
+static void collect_leadership(const struct status *s, struct view *v)
 {
-    const struct lease *l = &sc->lease;
+    const struct lease *l = s->ctx->lease;
     uint64_t demote_lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
 
     v->role = l->role;
@@ -56,15 +55,15 @@ static void collect_leadership(const struct sidecar *sc, struct view *v)
     v->regression = l->regression;
     v->stop_unconfirmed = l->stop.phase == LEASE_STOP_FENCE;
     v->drifted = l->election.drifted;
-    v->health = monitors_health(sc);
+    v->health = monitors_health(s->uses.monitors);
 }
 
-static void collect_stall(const struct sidecar *sc, struct view *v)
+static void collect_stall(const struct status *s, struct view *v)
 {
-    const struct lease *l = &sc->lease;
+    const struct lease *l = s->ctx->lease;
     uint64_t valid_ns = lease_timing_valid_ns(l->config.timing.ttl_ns);
 
-    v->write_stall = stall_status_freshness(sc);
+    v->write_stall = stall_status_freshness(s->uses.stall_status);
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
@@ -76,33 +75,32 @@ static void collect_stall(const struct sidecar *sc, struct view *v)
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
-static void collect_holder(const struct sidecar *sc, struct view *v)
+static void collect_holder(const struct status *s, struct view *v)
 {
-    const struct lease *l = &sc->lease;
-    const struct rows_member *holder = client_member_info(sc->client, l->row.holder);
+    const struct lease *l = s->ctx->lease;
+    const struct rows_member *holder = client_member_info(s->ctx->client, l->row.holder);
     bool pulsing = v->write_stall.evidence == EVIDENCE_PULSE;
 
     v->row = l->row;
     v->row_known = l->watch.row_known;
-    v->holder_seen_slow_ns = stall_status_holder_seen_ns(sc);
+    v->holder_seen_slow_ns = stall_status_holder_seen_ns(s->uses.stall_status);
     v->row_ttl_ns = l->watch.ttl_ns;
     v->holder_leads = holder && (rows_member_has_role(holder, "leader") || pulsing) &&
-                      strcmp(l->row.holder, sc->config->member) != 0;
+                      strcmp(l->row.holder, s->ctx->config->member) != 0;
     snprintf(v->leader_address, sizeof v->leader_address, "%s",
-             v->leads ? sc->config->address
+             v->leads ? s->ctx->config->address
              : holder ? holder->address
                       : "");
-    v->leader_port = v->leads ? (uint16_t)sc->config->controller_port : holder ? holder->port : 0;
+    v->leader_port = v->leads ? (uint16_t)s->ctx->config->controller_port : holder ? holder->port : 0;
 }
 
-static void collect_constants(struct sidecar *sc)
+static void collect_constants(const struct context *ctx, struct view_constants *s)
 {
-    const struct config *c = sc->config;
-    struct view_constants *s = &sc->status.view.constants;
+    const struct config *c = ctx->config;
 
     s->pid = getpid();
     s->tls = c->http_tls_cert[0] != '\0';
-    s->has_cgroups = sc->cgroups.base[0] != '\0';
+    s->has_cgroups = ctx->cgroups.base[0] != '\0';
     s->has_health_url = c->health_url[0] != '\0';
     strcpy(s->lease, c->name);
     strcpy(s->member, c->member);
@@ -112,65 +110,65 @@ static void collect_constants(struct sidecar *sc)
     strcpy(s->units, c->controller_unit);
 }
 
-static void collect_details(struct sidecar *sc, struct view_details *d)
+static void collect_details(struct status *s, struct view_details *d)
 {
-    const struct lease *l = &sc->lease;
-    const struct why_not why = why_not_explain(sc);
+    const struct lease *l = s->ctx->lease;
+    const struct why_not why = why_not_explain(s->uses.why_not);
 
-    collect_constants(sc);
+    collect_constants(s->ctx, &s->view.constants);
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
     d->reason = why.code;
-    d->last_start = *starts_last(&sc->starts);
+    d->last_start = *starts_last(s->uses.starts);
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
-    d->guardian_pid = guardian_pid(&sc->guardian);
+    d->guardian_pid = guardian_pid(s->uses.guardian);
     utf8_copy(d->why_not, sizeof d->why_not, why.reason);
     utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
-    conditions_encode(&sc->conditions, d->conditions);
-    utf8_copy(d->health_text, sizeof d->health_text, monitors_last_health(&sc->monitors)->text);
-    utf8_copy(d->drift, sizeof d->drift, monitors_drift_list(&sc->monitors));
-    utf8_copy(d->last_error, sizeof d->last_error, errors_last(&sc->errors));
-    d->last_error_at_s = errors_last_at_s(&sc->errors);
+    conditions_encode(&s->ctx->conditions, d->conditions);
+    utf8_copy(d->health_text, sizeof d->health_text, monitors_last_health(s->uses.monitors)->text);
+    utf8_copy(d->drift, sizeof d->drift, monitors_drift_list(s->uses.monitors));
+    utf8_copy(d->last_error, sizeof d->last_error, errors_last(s->uses.errors));
+    d->last_error_at_s = errors_last_at_s(s->uses.errors);
     d->adoption.state = l->adoption.state;
     utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
-    d->adoption.stopped = stops_any_confirmed(&sc->stops);
-    utf8_copy(d->forced_stop, sizeof d->forced_stop, stops_last_force(&sc->stops));
+    d->adoption.stopped = stops_any_confirmed(s->uses.stops);
+    utf8_copy(d->forced_stop, sizeof d->forced_stop, stops_last_force(s->uses.stops));
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
-    guardian_watchdog_status(sc, &d->watchdog);
-    d->reload = *reload_status(sc->reload);
-    d->failback = failback_status(sc);
-    floating_ips_status(&sc->floating_ips, &d->floating_ips);
-    d->sync = *sync_child_status(&sc->sync);
-    d->unstored = sync_child_report(&sc->sync)->unstored;
-    d->sync_usage = sync_child_report(&sc->sync)->usage;
-    d->missed_flush = sync_child_missed_flush(&sc->sync);
-    client_get_status(sc->client, &d->database);
-    d->loop_stall_max_ns = loop_longest_stall_ns(sc->loop);
-    d->loop_stall_own_max_ns = loop_longest_own_stall_ns(sc->loop);
-    d->lateness = *loop_lateness(sc->loop);
-    d->receiver_count = notifications_status(&sc->notifications, d->receivers);
+    guardian_watchdog_status(s->uses.guardian, &d->watchdog);
+    d->reload = *reload_status(s->uses.reload);
+    d->failback = failback_status(s->uses.failback);
+    floating_ips_status(s->uses.floating_ips, &d->floating_ips);
+    d->sync = *sync_child_status(s->uses.sync);
+    d->unstored = sync_child_report(s->uses.sync)->unstored;
+    d->sync_usage = sync_child_report(s->uses.sync)->usage;
+    d->missed_flush = sync_child_missed_flush(s->uses.sync);
+    client_get_status(s->ctx->client, &d->database);
+    d->loop_stall_max_ns = loop_longest_stall_ns(s->ctx->loop);
+    d->loop_stall_own_max_ns = loop_longest_own_stall_ns(s->ctx->loop);
+    d->lateness = *loop_lateness(s->ctx->loop);
+    d->receiver_count = notifications_status(s->uses.notifications, d->receivers);
 }
 
 /* Updates the view, and copies it to the HTTP process, if there is one. */
-static void collect_and_post(struct sidecar *sc, bool with_details)
+static void collect_and_post(struct status *s, bool with_details)
 {
-    struct view *v = &sc->status.view;
+    struct view *v = &s->view;
 
-    v->at = sc->clocks;
-    v->timing = sc->lease.config.timing;
-    v->db_answered_fast_ns = sc->status.db_answered_fast_ns;
-    collect_leadership(sc, v);
-    collect_stall(sc, v);
-    collect_holder(sc, v);
-    v->counters = sc->counters;
+    v->at = s->ctx->clocks;
+    v->timing = s->ctx->lease->config.timing;
+    v->db_answered_fast_ns = s->db_answered_fast_ns;
+    collect_leadership(s, v);
+    collect_stall(s, v);
+    collect_holder(s, v);
+    v->counters = s->ctx->counters;
     if (with_details) {
-        collect_details(sc, &v->details);
-        lease_facts_make_report(sc, &sc->status.view);
+        collect_details(s, &v->details);
+        lease_facts_make_report(s->uses.facts, &s->view);
     }
-    if (http_child_buffer(&sc->http_child))
-        double_buffer_write(http_child_buffer(&sc->http_child), BUFFER_VIEW, v, view_size(v));
+    if (http_child_buffer(s->uses.http_child))
+        double_buffer_write(http_child_buffer(s->uses.http_child), BUFFER_VIEW, v, view_size(v));
 }
 
 /* ---------------------------------------------------------------- for status --is-leader */
@@ -180,60 +178,59 @@ static void collect_and_post(struct sidecar *sc, bool with_details)
  * before we test whether the guardian has begun to kill the controller. So either we see the kill, or the
  * guardian finds our file and replaces it.
  */
-static void update_leader_file(struct sidecar *sc)
+static void update_leader_file(struct status *s)
 {
-    struct status *s = &sc->status;
-    const struct leader_times times = {sc->clocks, s->view.leads ? s->view.lead_until_fast_ns : 0};
+    const struct leader_times times = {s->ctx->clocks, s->view.leads ? s->view.lead_until_fast_ns : 0};
 
     if (times.until_fast_ns == s->leader_until_ns)
         return;
-    const char *path = FSIO_PATH(sc->config->run_dir, RUN_LEADS);
+    const char *path = FSIO_PATH(s->ctx->config->run_dir, RUN_LEADS);
 
     if (s->leader_until_ns == 0)
         s->leader_fd = leader_file_create(path);
-    bool leads = times.until_fast_ns != 0 && !guardian_is_fencing(&sc->guardian);
+    bool leads = times.until_fast_ns != 0 && !guardian_is_fencing(s->uses.guardian);
     int r = leads && s->leader_fd >= 0 ? leader_file_write(s->leader_fd, &times) : s->leader_fd;
 
     s->leader_until_ns = leads && r >= 0 ? times.until_fast_ns : 0;
     if (s->leader_until_ns == 0)
         closep(&s->leader_fd);
-    if (r < 0 && !errors_throttle(sc, RUN_LEADS))
+    if (r < 0 && !errors_throttle(s->uses.errors, RUN_LEADS))
         log_warning("status",
                     "Cannot write a file in run_dir. This member leads, but status --is-leader says no",
                     "Check the space and the permissions of run_dir", "lease=%s path=%s error=\"%s\"",
-                    sc->config->name, path, strerror(-r));
+                    s->ctx->config->name, path, strerror(-r));
 }
 
 /* ---------------------------------------------------------------- for the HTTP process */
 
-void status_post(struct sidecar *sc)
+void status_post(struct status *s)
 {
-    collect_leadership(sc, &sc->status.view);
-    update_leader_file(sc);
-    if (http_child_buffer(&sc->http_child))
-        collect_and_post(sc, false);
+    collect_leadership(s, &s->view);
+    update_leader_file(s);
+    if (http_child_buffer(s->uses.http_child))
+        collect_and_post(s, false);
 }
 
-void status_post_with_details(struct sidecar *sc)
+void status_post_with_details(struct status *s)
 {
-    if (!http_child_buffer(&sc->http_child))
+    if (!http_child_buffer(s->uses.http_child))
         return;
-    clocks_sample(&sc->clocks);
-    collect_and_post(sc, true);
+    clocks_sample(&s->ctx->clocks);
+    collect_and_post(s, true);
 }
 
-bool status_record_answer(struct sidecar *sc, const struct client_answer *a)
+bool status_record_answer(struct status *s, const struct client_answer *a)
 {
-    const struct view *v = &sc->status.view;
+    const struct view *v = &s->view;
     bool answered = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
                     a->outcome == LEASE_RESULT_NO_ROW;
 
     if (!answered)
         return false;
-    clocks_sample(&sc->clocks);
-    sc->status.db_answered_fast_ns = sc->clocks.fast_ns;
+    clocks_sample(&s->ctx->clocks);
+    s->db_answered_fast_ns = s->ctx->clocks.fast_ns;
     /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
-    return http_child_buffer(&sc->http_child) && sc->lease.role == LEASE_FOLLOWER && v->row_known &&
+    return http_child_buffer(s->uses.http_child) && s->ctx->lease->role == LEASE_FOLLOWER && v->row_known &&
            v->row.state == LEASE_ROW_HELD && !v->holder_leads;
 }
 
@@ -242,36 +239,36 @@ bool status_record_answer(struct sidecar *sc, const struct client_answer *a)
 /*
  * Logs the error, because an outdated status.json makes a healthy sidecar look stuck to `status` and `check`.
  */
-static void log_write_error(struct sidecar *sc, const char *path, int error)
+static void log_write_error(struct status *s, const char *path, int error)
 {
     bool full = error == -ENOSPC || error == -EDQUOT;
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "status.json: %s", strerror(-error));
-    if (errors_throttle(sc, text))
+    if (errors_throttle(s->uses.errors, text))
         return;
-    errors_set_last(sc, "%s", text);
+    errors_set_last(s->uses.errors, "%s", text);
     log_warning("status",
                 "Cannot write the status file. The lease is not affected. On this host, status and check "
                 "show old data and cannot tell whether the sidecar runs",
                 full ? "Free some space in run_dir" : "Fix run_dir", "lease=%s path=%s error=\"%s\"",
-                sc->config->name, path, strerror(-error));
+                s->ctx->config->name, path, strerror(-error));
 }
 
 /* One line in `systemctl status`. */
-static void notify_service_manager(struct sidecar *sc, const char *reason)
+static void notify_service_manager(struct status *s, const char *reason)
 {
-    const struct lease *l = &sc->lease;
-    char text[sizeof sc->status.service_text];
+    const struct lease *l = s->ctx->lease;
+    char text[sizeof s->service_text];
 
     if (l->role == LEASE_LEADER)
         snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64 "%s", l->own.epoch,
                  lease_stalled(l) ? "; writes are stalled" : "");
     else
         snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), reason[0] ? ": " : "", reason);
-    if (strcmp(text, sc->status.service_text) == 0)
+    if (strcmp(text, s->service_text) == 0)
         return;
-    strcpy(sc->status.service_text, text);
+    strcpy(s->service_text, text);
     service_notify(text);
 }
 
@@ -285,27 +282,27 @@ static uint64_t digest_of(const struct lease_report *report)
     return hash;
 }
 
-void status_update_report(struct sidecar *sc)
+void status_update_report(struct status *s)
 {
-    collect_and_post(sc, true);
-    if (digest_of(&sc->status.view.report) != sc->status.written_report && !sc->lease.exited)
-        sc->status_due = true;
+    collect_and_post(s, true);
+    if (digest_of(&s->view.report) != s->written_report && !s->ctx->lease->exited)
+        s->ctx->status_due = true;
 }
 
 /* run_dir is in memory, so this write does not make the loop wait for a disk. */
-void status_write(struct sidecar *sc)
+void status_write(struct status *s)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, RUN_STATUS);
+    const char *path = FSIO_PATH(s->ctx->config->run_dir, RUN_STATUS);
 
-    sc->status_due = false;
-    collect_and_post(sc, true);
-    sc->status.written_report = digest_of(&sc->status.view.report);
-    notify_service_manager(sc, sc->status.view.details.why_not);
-    json_auto_t *json = view_json(&sc->status.view);
+    s->ctx->status_due = false;
+    collect_and_post(s, true);
+    s->written_report = digest_of(&s->view.report);
+    notify_service_manager(s, s->view.details.why_not);
+    json_auto_t *json = view_json(&s->view);
     _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));
 
     int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
 
     if (r < 0)
-        log_write_error(sc, path, r);
+        log_write_error(s, path, r);
 }

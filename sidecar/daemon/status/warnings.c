@@ -1,9 +1,9 @@
 /* Logs once each setting that is allowed but risky. */
+#include "daemon/status/warnings.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/sidecar.h"
-#include "daemon/status/status.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/log.h"
@@ -29,7 +29,7 @@ void warnings_check_config(const struct config *c)
             NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
 }
 
-static void warn_about_version(struct sidecar *sc, const char *endpoint, const char *version)
+static void warn_about_version(struct warnings *w, const char *endpoint, const char *version)
 {
     const char *wanted = "";
     enum version_result r = version_check(version, &wanted);
@@ -37,36 +37,34 @@ static void warn_about_version(struct sidecar *sc, const char *endpoint, const c
 
     snprintf(text, sizeof text, "The server is older than %s, and has known bugs that affect leases", wanted);
     if (r == VERSION_TOO_OLD)
-        log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", sc->config->name,
-                    endpoint, LOG_QUOTE(version));
+        log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s",
+                    w->ctx->config->name, endpoint, LOG_QUOTE(version));
     else if (r == VERSION_FOREIGN)
-        log_warning("server",
-                    "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
-                    NULL, "lease=%s endpoint=%s version=%s", sc->config->name, endpoint, LOG_QUOTE(version));
+        log_warning(
+            "server", "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
+            NULL, "lease=%s endpoint=%s version=%s", w->ctx->config->name, endpoint, LOG_QUOTE(version));
 }
 
-static void warn_about_schema(struct sidecar *sc)
+static void warn_about_schema(struct warnings *w)
 {
-    if (client_schema_age(sc->client) != SCHEMA_AGE_PREVIOUS || sc->warnings.old_schema_logged)
+    if (client_schema_age(w->ctx->client) != SCHEMA_AGE_PREVIOUS || w->old_schema_logged)
         return;
-    sc->warnings.old_schema_logged = true;
+    w->old_schema_logged = true;
     log_warning("schema", "The database schema is that of the previous release. The lease works with it",
                 advise("Once all hosts have this version, run {init} on one of them"), "lease=%s wanted=%u",
-                sc->config->name, (unsigned)SCHEMA_REVISION);
+                w->ctx->config->name, (unsigned)SCHEMA_REVISION);
 }
 
-void warnings_check_servers(struct sidecar *sc)
+void warnings_check_servers(struct warnings *w, const struct client_status *s)
 {
-    const struct client_status *s = &status_view(&sc->status)->details.database;
-
-    warn_about_schema(sc);
+    warn_about_schema(w);
     for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
         size_t endpoint = s->connections[role].endpoint;
         const char *version = s->connections[role].version;
 
-        if (!s->connections[role].connected || strcmp(sc->warnings.versions[endpoint], version) == 0)
+        if (!s->connections[role].connected || strcmp(w->versions[endpoint], version) == 0)
             continue;
-        snprintf(sc->warnings.versions[endpoint], sizeof sc->warnings.versions[endpoint], "%s", version);
-        warn_about_version(sc, s->endpoints[endpoint].text, version);
+        snprintf(w->versions[endpoint], sizeof w->versions[endpoint], "%s", version);
+        warn_about_version(w, s->endpoints[endpoint].text, version);
     }
 }

@@ -3,9 +3,25 @@
  * Explains why this member does not lead, from the status of the core and the first condition that causes
  * that status.
  */
+#include "daemon/context.h"
 #include "database/sql/rows.h"
 
-struct sidecar;
+/* This part has no state. */
+struct why_not_sources {
+    struct context *ctx;
+    struct {
+        const struct errors *errors;
+        const struct escapes *escapes;
+        const struct guardian_link *guardian;
+        const struct hooks *hooks;
+        const struct members *members;
+        const struct monitors *monitors;
+        const struct packages *packages;
+        const struct stall_status *stall_status;
+        const struct starts *starts;
+        const struct tracking *tracking;
+    } uses;
+};
 
 struct why_not {
     enum rows_reason code; /* for the readers of the member table */
@@ -13,4 +29,4 @@ struct why_not {
     char remedy[PROBLEM_TEXT_SIZE]; /* the first thing to do; empty: nothing, or the reason has it */
 };
 
-struct why_not why_not_explain(const struct sidecar *sidecar);
+struct why_not why_not_explain(const struct why_not_sources *sources);

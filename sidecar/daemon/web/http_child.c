@@ -9,7 +9,6 @@
 
 #include "controller/proc/confine.h"
 #include "daemon/controller/guardian.h"
-#include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/errors.h"
 #include "daemon/web/http_protocol.h"
@@ -54,13 +53,13 @@ static const char *remedy_of(int error)
  */
 static void log_failure(void *userdata, int error)
 {
-    struct sidecar *sc = userdata;
-    const struct config *c = sc->config;
+    struct http_child *h = userdata;
+    const struct config *c = h->ctx->config;
 
-    pthread_mutex_lock(&sc->config_lock);
+    pthread_mutex_lock(&h->ctx->config_lock);
     const char *listen = strdupa(c->http_listen);
 
-    pthread_mutex_unlock(&sc->config_lock);
+    pthread_mutex_unlock(&h->ctx->config_lock);
     log_error("http",
               "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
               "not affected",
@@ -69,67 +68,64 @@ static void log_failure(void *userdata, int error)
               HTTP_START_RETRY_S);
 }
 
-static void on_outcome(struct sidecar *sc, int error)
+static void on_outcome(struct http_child *h, int error)
 {
-    struct http_child *h = &sc->http_child;
-    const struct config *c = sc->config;
+    const struct config *c = h->ctx->config;
 
     if (error == 0)
         log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
                  c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
     else if (error != h->outcome)
-        log_failure(sc, error);
+        log_failure(h, error);
     h->outcome = error;
     if (error == 0)
-        condition_clear(sc, CONDITION_HTTP);
+        condition_clear(h->ctx, CONDITION_HTTP);
     else if (!h->serves)
-        condition_set(sc, CONDITION_HTTP,
+        condition_set(h->ctx, CONDITION_HTTP,
                       FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", c->http_listen, error_text(error)),
                       remedy_of(error));
     if (error == 0 && !h->serves) {
         h->serves = true;
-        sc->heartbeat_due = true; /* the heartbeat publishes the port */
+        h->ctx->heartbeat_due = true; /* the heartbeat publishes the port */
     }
 }
 
-static void log_confine_gaps(struct sidecar *sc, int gaps)
+static void log_confine_gaps(struct http_child *h, int gaps)
 {
-    if (sc->http_child.gaps_logged)
+    if (h->gaps_logged)
         return;
-    sc->http_child.gaps_logged = true;
+    h->gaps_logged = true;
     if (gaps & CONFINE_STILL_ROOT)
         log_warning("http", "The HTTP process cannot change its user. It runs as root, without capabilities",
                     "Give the sidecar CAP_SETUID and CAP_SETGID, or run it as another user", "lease=%s",
-                    sc->config->name);
+                    h->ctx->config->name);
     if (gaps & CONFINE_NO_FILTER)
         log_warning("http", "The HTTP process runs without a system call filter: this host has none for it",
-                    NULL, "lease=%s", sc->config->name);
+                    NULL, "lease=%s", h->ctx->config->name);
 }
 
-static void read_history_if_due(struct sidecar *sc)
+static void read_history_if_due(struct http_child *h)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (sc->exiting || now - sc->http_child.history_read_ns < HISTORY_EVERY_NS)
+    if (h->ctx->exiting || now - h->history_read_ns < HISTORY_EVERY_NS)
         return;
-    sc->http_child.history_read_ns = now;
-    client_read_for_dashboard(sc->client);
+    h->history_read_ns = now;
+    client_read_for_dashboard(h->ctx->client);
 }
 
 /* False: the report is invalid, or exceeds a rate limit. */
-static bool handle_report(struct sidecar *sc, const struct http_report *r)
+static bool handle_report(struct http_child *h, const struct http_report *r)
 {
-    struct http_child *h = &sc->http_child;
-
     if (++h->report_count > REPORTS_PER_TICK_MAX)
         return false;
     if (r->kind == HTTP_REPORT_VIEWER)
-        read_history_if_due(sc);
+        read_history_if_due(h);
     else if (r->kind == HTTP_REPORT_CONFINE_GAPS)
-        log_confine_gaps(sc, r->value);
+        log_confine_gaps(h, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
              ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
-        on_outcome(sc, r->value);
+        on_outcome(h, r->value);
     else
         return false;
     return true;
@@ -137,14 +133,13 @@ static bool handle_report(struct sidecar *sc, const struct http_report *r)
 
 static void on_reports(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct http_child *h = &sc->http_child;
+    struct http_child *h = userdata;
     struct http_report r;
     ssize_t size;
 
     do
         size = recv(h->process.socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
-    while (size == sizeof r && handle_report(sc, &r));
+    while (size == sizeof r && handle_report(h, &r));
     if (size < 0 && errno == EAGAIN)
         return;
     child_process_kill(&h->process); /* the process is ending, or it misbehaves */
@@ -154,9 +149,8 @@ static void on_reports(void *userdata)
 /* ---------------------------------------------------------------- start and restart */
 
 /* The process is gone. Sets the time of the next start. */
-static void schedule_restart(struct sidecar *sc)
+static void schedule_restart(struct http_child *h)
 {
-    struct http_child *h = &sc->http_child;
     uint64_t now = clocks_boot_ns();
 
     if (now - h->started_ns >= STABLE_UPTIME_NS)
@@ -170,44 +164,41 @@ static void schedule_restart(struct sidecar *sc)
     h->serves = false;
 }
 
-static void log_end(struct sidecar *sc, const char *how, const char *detail)
+static void log_end(struct http_child *h, const char *how, const char *detail)
 {
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
-    if (!errors_throttle(sc, text))
+    if (!errors_throttle(h->uses.errors, text))
         log_error(
             "http",
             "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
             "not affected",
             "If it repeats, check the limits on memory and processes, and restart the sidecar",
-            "lease=%s error=\"%s %s\"", sc->config->name, how, detail);
+            "lease=%s error=\"%s %s\"", h->ctx->config->name, how, detail);
 }
 
-static void start_if_due(struct sidecar *sc);
+static void start_if_due(struct http_child *h);
 
 static void on_end(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct http_child *h = &sc->http_child;
+    struct http_child *h = userdata;
     char number[16];
 
     if (h->process.socket_fd >= 0)
-        on_reports(sc);
+        on_reports(h);
     int status = child_process_reap(&h->process);
 
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     /* Log nothing if a reload has ended the process, or if the process has reported its own error. */
     if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
-        log_end(sc, WIFEXITED(status) ? "exit" : "signal", number);
-    schedule_restart(sc);
-    start_if_due(sc);
+        log_end(h, WIFEXITED(status) ? "exit" : "signal", number);
+    schedule_restart(h);
+    start_if_due(h);
 }
 
-static void start_if_due(struct sidecar *sc)
+static void start_if_due(struct http_child *h)
 {
-    struct http_child *h = &sc->http_child;
-
     if (!h->double_buffer || h->process.pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
@@ -215,38 +206,36 @@ static void start_if_due(struct sidecar *sc)
                                           .fds = {h->buffer_fd, h->page_fd},
                                           .on_readable = on_reports,
                                           .on_end = on_end,
-                                          .userdata = sc};
-    int r = child_process_start(&h->process, sc->loop, &program);
+                                          .userdata = h};
+    int r = child_process_start(&h->process, h->ctx->loop, &program);
 
     if (r >= 0)
         return;
-    log_end(sc, "start:", strerror(-r));
-    schedule_restart(sc);
+    log_end(h, "start:", strerror(-r));
+    schedule_restart(h);
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-static int set_up(struct sidecar *sc)
+static int set_up(struct http_child *h)
 {
-    struct http_child *h = &sc->http_child;
     int r = 0;
 
     if (h->page_fd < 0)
-        r = h->page_fd = fsio_reopen_read_only(guardian_page_fd(&sc->guardian));
+        r = h->page_fd = fsio_reopen_read_only(guardian_page_fd(h->uses.guardian));
     if (r >= 0 && !h->mapped)
         r = double_buffer_create(&h->mapped, &h->buffer_fd);
-    if (r >= 0 && !h->keypair && sc->config->http_tls_cert[0])
+    if (r >= 0 && !h->keypair && h->ctx->config->http_tls_cert[0])
         r = keypair_reader_new(
-            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = sc},
+            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = h},
             &h->keypair);
     return r;
 }
 
-void http_child_reload(struct sidecar *sc)
+void http_child_reload(struct http_child *h)
 {
-    struct http_child *h = &sc->http_child;
-    const struct config *c = sc->config;
-    int r = c->http_listen[0] ? set_up(sc) : 0;
+    const struct config *c = h->ctx->config;
+    int r = c->http_listen[0] ? set_up(h) : 0;
 
     if (r < 0)
         log_error("http", "HTTP is off. The lease is not affected",
@@ -259,31 +248,29 @@ void http_child_reload(struct sidecar *sc)
     h->outcome = 0;
     h->serves = false;
     if (!h->double_buffer)
-        condition_clear(sc, CONDITION_HTTP);
+        condition_clear(h->ctx, CONDITION_HTTP);
     child_process_kill(&h->process);
 }
 
-void http_child_init(struct sidecar *sc)
+void http_child_init(struct http_child *h)
 {
-    sc->http_child.process = CHILD_PROCESS_NONE;
-    sc->http_child.page_fd = -1;
-    http_child_reload(sc);
+    h->process = CHILD_PROCESS_NONE;
+    h->page_fd = -1;
+    http_child_reload(h);
 }
 
-void http_child_supervise(struct sidecar *sc)
+void http_child_supervise(struct http_child *h)
 {
-    sc->http_child.report_count = sc->http_child.outcome_count = 0;
-    start_if_due(sc);
+    h->report_count = h->outcome_count = 0;
+    start_if_due(h);
 }
 
 /*
  * Kills the HTTP process. Call after the loop has ended. Waits briefly for the exit, so that the port is free
  * for the next sidecar.
  */
-void http_child_end(struct sidecar *sc)
+void http_child_end(struct http_child *h)
 {
-    struct http_child *h = &sc->http_child;
-
     h->keypair = keypair_reader_free(h->keypair);
     h->double_buffer = NULL; /* it stays mapped: the certificate reader may still write to it */
     if (h->process.pid == 0)
@@ -291,15 +278,15 @@ void http_child_end(struct sidecar *sc)
     child_process_kill(&h->process);
     child_process_await_end(&h->process);
     child_process_reap(&h->process);
-    schedule_restart(sc);
+    schedule_restart(h);
 }
 
-uint16_t http_child_port(const struct sidecar *sc)
+uint16_t http_child_port(const struct http_child *h)
 {
     struct sockaddr_storage address;
     socklen_t size;
 
-    if (!sc->http_child.serves || parse_socket_address(sc->config->http_listen, &address, &size) < 0)
+    if (!h->serves || parse_socket_address(h->ctx->config->http_listen, &address, &size) < 0)
         return 0;
     return ntohs(((struct sockaddr_in *)&address)->sin_port); /* same offset in IPv4 and IPv6 */
 }

@@ -7,12 +7,18 @@
 #include <stdint.h>
 
 #include "daemon/child_process.h"
+#include "daemon/context.h"
 #include "optional/web/http/double_buffer.h"
 
 struct keypair_reader;
-struct sidecar;
 
 struct http_child {
+    struct context *ctx;
+    struct {
+        struct errors *errors;
+        const struct guardian_link *guardian;
+    } uses;
+
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
     struct double_buffer *mapped;        /* the same buffer; it stays mapped while HTTP is off */
     int buffer_fd, page_fd;              /* read-only: that buffer; the guardian's page */
@@ -30,15 +36,15 @@ struct http_child {
 
 /* Without http_listen all of these do nothing. */
 /* Creates the shared memory (double buffer) through which the process gets our status. */
-void http_child_init(struct sidecar *sidecar);
+void http_child_init(struct http_child *http_child);
 /* Starts the process if it is due. Call once a second, after the status was written to the buffer. */
-void http_child_supervise(struct sidecar *sidecar);
+void http_child_supervise(struct http_child *http_child);
 /* Ends the process. The next one starts with the new options. */
-void http_child_reload(struct sidecar *sidecar);
-void http_child_end(struct sidecar *sidecar);
+void http_child_reload(struct http_child *http_child);
+void http_child_end(struct http_child *http_child);
 
 /* The HTTP port to publish in the member table; 0: HTTP is not served. */
-uint16_t http_child_port(const struct sidecar *sidecar);
+uint16_t http_child_port(const struct http_child *http_child);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

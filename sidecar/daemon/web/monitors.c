@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "daemon/controller/unit_watch.h"
-#include "daemon/event_queue.h"
 #include "daemon/pollers.h"
-#include "daemon/sidecar.h"
 #include "optional/web/monitor/drift.h"
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
@@ -15,7 +13,7 @@
 /* ---------------------------------------------------------------- health URL */
 
 struct probe_context {
-    const struct sidecar *sidecar;
+    const struct monitors *monitors;
     uint64_t epoch, version;
 };
 
@@ -23,7 +21,7 @@ struct probe_context {
 static bool is_probe_cancelled(void *userdata)
 {
     const struct probe_context *q = userdata;
-    const struct monitors *m = &q->sidecar->monitors;
+    const struct monitors *m = q->monitors;
 
     return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch ||
            atomic_load(&m->health_version) != q->version;
@@ -35,13 +33,12 @@ static bool is_probe_cancelled(void *userdata)
  */
 static void run_health_probe(void *userdata, struct poller_result *ret)
 {
-    struct sidecar *sc = userdata;
-    const struct config *c = sc->config;
-    struct probe_context context = {.sidecar = sc,
-                                    .epoch = atomic_load(&sc->monitors.leading_epoch),
-                                    .version = atomic_load(&sc->monitors.health_version)};
+    struct monitors *m = userdata;
+    const struct config *c = m->ctx->config;
+    struct probe_context context = {
+        .monitors = m, .epoch = atomic_load(&m->leading_epoch), .version = atomic_load(&m->health_version)};
 
-    pthread_mutex_lock(&sc->config_lock);
+    pthread_mutex_lock(&m->ctx->config_lock);
     const char *pin = strdupa(c->health_pin), *text = strdupa(c->health_text);
     const char *url = strdupa(c->health_url), *ca_file = strdupa(c->health_ca);
     const struct http_client_request request = {.url = url,
@@ -50,7 +47,7 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
                                                 .is_cancelled = is_probe_cancelled,
                                                 .userdata = &context};
 
-    pthread_mutex_unlock(&sc->config_lock);
+    pthread_mutex_unlock(&m->ctx->config_lock);
     if (context.epoch == 0 || !url[0])
         return;
     ret->ok = health_probe_run(request, pin, text, ret->text, sizeof ret->text) == HEALTH_PROBE_PASSED;
@@ -59,14 +56,13 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
 
 static void on_health(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct monitors *m = &sc->monitors;
+    struct monitors *m = userdata;
     struct poller_result result;
 
     if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
     if (!result.ok &&
-        unit_watch_is_stopping(&sc->unit_watch)) /* R9: a stopping daemon may close its port early */
+        unit_watch_is_stopping(m->uses.unit_watch)) /* R9: a stopping daemon may close its port early */
         return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;
@@ -75,84 +71,81 @@ static void on_health(void *userdata)
 
     m->last_health = result;
     if (result.ok)
-        sc->counters.healthy_answers++;
+        m->ctx->counters.healthy_answers++;
     else
-        sc->counters.unhealthy_answers++;
+        m->ctx->counters.unhealthy_answers++;
     if (changed && result.ok)
         log_info("health", "health_url reports a healthy controller", NULL,
-                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", sc->config->name, sc->config->member,
-                 result.tag);
+                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", m->ctx->config->name,
+                 m->ctx->config->member, result.tag);
     else if (changed)
         log_warning("health", "The check of health_url failed", NULL,
-                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", sc->config->name,
-                    sc->config->member, result.tag, LOG_QUOTE(result.text));
+                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", m->ctx->config->name,
+                    m->ctx->config->member, result.tag, LOG_QUOTE(result.text));
     if (result.ok)
         m->grace_until_ns = 0;
     if (clocks_boot_ns() >= m->grace_until_ns)
-        event_queue_push(&sc->events, &e);
+        event_queue_push(&m->ctx->events, &e);
     if (changed)
-        sc->status_due = true;
+        m->ctx->status_due = true;
 }
 
-void monitors_update_epoch(struct sidecar *sc)
+void monitors_update_epoch(struct monitors *m)
 {
-    atomic_store(&sc->monitors.leading_epoch, sc->lease.role == LEASE_LEADER ? sc->lease.own.epoch : 0);
-    if (sc->lease.role != LEASE_LEADER)
-        sc->monitors.grace_until_ns = 0;
+    atomic_store(&m->leading_epoch, m->ctx->lease->role == LEASE_LEADER ? m->ctx->lease->own.epoch : 0);
+    if (m->ctx->lease->role != LEASE_LEADER)
+        m->grace_until_ns = 0;
 }
 
 /*
  * After a reload, failures of health_url are ignored for start_timeout, as after a start (R9). So a typo in
  * the new options does not restart a good controller at once.
  */
-void monitors_reload_health(struct sidecar *sc)
+void monitors_reload_health(struct monitors *m)
 {
-    struct monitors *m = &sc->monitors;
     struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
-                                          .health = {.epoch = sc->lease.own.epoch, .healthy = true}};
+                                          .health = {.epoch = m->ctx->lease->own.epoch, .healthy = true}};
 
     atomic_fetch_add(&m->health_version, 1);
     if (m->health)
         poller_take_result(m->health, &m->last_health);
-    else if (sc->config->health_url[0])
-        pollers_start(sc, "health", run_health_probe, on_health, &m->health);
+    else if (m->ctx->config->health_url[0])
+        pollers_start(m->ctx, "health", run_health_probe, on_health, m, &m->health);
     m->last_health = (struct poller_result){};
-    if (sc->lease.role != LEASE_LEADER || sc->lease.startup.active)
+    if (m->ctx->lease->role != LEASE_LEADER || m->ctx->lease->startup.active)
         return;
-    m->grace_until_ns = clocks_boot_ns() + sc->config->start_timeout_ns;
-    event_queue_push(&sc->events, &forget_failures);
+    m->grace_until_ns = clocks_boot_ns() + m->ctx->config->start_timeout_ns;
+    event_queue_push(&m->ctx->events, &forget_failures);
 }
 
-enum view_health monitors_health(const struct sidecar *sc)
+enum view_health monitors_health(const struct monitors *m)
 {
-    const struct monitors *m = &sc->monitors;
-
-    if (!m->health || sc->lease.role != LEASE_LEADER || m->last_health.tag != sc->lease.own.epoch)
+    if (!m->health || m->ctx->lease->role != LEASE_LEADER || m->last_health.tag != m->ctx->lease->own.epoch)
         return VIEW_HEALTH_UNKNOWN;
     return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 /* ---------------------------------------------------------------- files */
 
-static void renew_drift(struct sidecar *sc)
+static void renew_drift(struct monitors *m)
 {
-    const struct config *c = sc->config;
+    const struct config *c = m->ctx->config;
     const char *paths[CONFIG_LIST_MAX] = {}, *patterns[CONFIG_LIST_MAX] = {};
 
-    sc->monitors.drift = drift_free(sc->monitors.drift);
-    pthread_mutex_lock(&sc->config_lock);
+    m->drift = drift_free(m->drift);
+    pthread_mutex_lock(&m->ctx->config_lock);
     for (size_t i = 0; i < c->drift_paths.count; i++)
         paths[i] = c->drift_paths.text[i];
     for (size_t i = 0; i < c->ignore_lines.count; i++)
         patterns[i] = c->ignore_lines.text[i];
-    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &sc->monitors.drift);
+    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &m->drift);
 
     for (size_t i = 0; r == 0 && i < c->sync.count; i++)
-        r = drift_skip_synced(sc->monitors.drift, c->sync.text[i]);
-    pthread_mutex_unlock(&sc->config_lock);
+        r = drift_skip_synced(m->drift, c->sync.text[i]);
+    pthread_mutex_unlock(&m->ctx->config_lock);
     if (r == 0)
         return;
-    sc->monitors.drift = drift_free(sc->monitors.drift);
+    m->drift = drift_free(m->drift);
     log_error("watch", "The controller's files are not compared", NULL, "lease=%s what=files error=\"%s\"",
               c->name, strerror(-r));
 }
@@ -163,12 +156,11 @@ static void renew_drift(struct sidecar *sc)
  */
 static void compute_drift_digest(void *userdata, struct poller_result *ret)
 {
-    struct sidecar *sc = userdata;
-    struct monitors *m = &sc->monitors;
+    struct monitors *m = userdata;
 
     ret->tag = atomic_load(&m->drift_options_version);
     if (ret->tag != m->drift_version)
-        renew_drift(sc);
+        renew_drift(m);
     m->drift_version = ret->tag;
     if (m->drift)
         drift_compute_digest(m->drift, ret->text);
@@ -178,8 +170,7 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
 
 static void on_drift_digest(void *userdata)
 {
-    struct sidecar *sc = userdata;
-    struct monitors *m = &sc->monitors;
+    struct monitors *m = userdata;
     struct poller_result result;
 
     if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
@@ -188,46 +179,42 @@ static void on_drift_digest(void *userdata)
         return;
     memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
-             sc->config->name, sc->config->member, m->digest);
-    sc->heartbeat_due = true; /* a member whose files differ from the leader's ranks lower */
+             m->ctx->config->name, m->ctx->config->member, m->digest);
+    m->ctx->heartbeat_due = true; /* a member whose files differ from the leader's ranks lower */
 }
 
-void monitors_set_drift(struct sidecar *sc, const char *drift)
+void monitors_set_drift(struct monitors *m, const char *drift)
 {
-    struct monitors *m = &sc->monitors;
-
     if (!drift || strcmp(drift, m->drift_list) == 0)
         return;
     snprintf(m->drift_list, sizeof m->drift_list, "%s", drift);
     if (drift[0])
         log_warning("drift",
-                    sc->config->require_match
+                    m->ctx->config->require_match
                         ? "This member's files differ from the leader's. It does not lead until they match"
                         : "This member's files differ from the leader's. It ranks last",
-                    "Copy the files from the leader", "lease=%s member=%s what=%s", sc->config->name,
-                    sc->config->member, LOG_QUOTE(drift));
+                    "Copy the files from the leader", "lease=%s member=%s what=%s", m->ctx->config->name,
+                    m->ctx->config->member, LOG_QUOTE(drift));
     else
         log_info("drift", "This member's files match the leader's", NULL, "lease=%s member=%s",
-                 sc->config->name, sc->config->member);
+                 m->ctx->config->name, m->ctx->config->member);
 }
 
-void monitors_reload_drift(struct sidecar *sc)
+void monitors_reload_drift(struct monitors *m)
 {
-    struct monitors *m = &sc->monitors;
-
     atomic_fetch_add(&m->drift_options_version, 1);
-    if (m->drift_poller || sc->config->drift_paths.count == 0)
+    if (m->drift_poller || m->ctx->config->drift_paths.count == 0)
         return;
     strcpy(m->digest, DRIFT_UNREAD);
-    pollers_start(sc, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
+    pollers_start(m->ctx, "files", compute_drift_digest, on_drift_digest, m, &m->drift_poller);
 }
 
 /* ---------------------------------------------------------------- start and end */
 
-void monitors_start(struct sidecar *sc)
+void monitors_start(struct monitors *m)
 {
-    monitors_reload_health(sc);
-    monitors_reload_drift(sc);
+    monitors_reload_health(m);
+    monitors_reload_drift(m);
 }
 
 void monitors_end(struct monitors *m)

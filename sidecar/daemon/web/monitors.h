@@ -2,13 +2,17 @@
 /* Polls the controller's health URL and hashes its files, outside the loop. */
 #include <stdatomic.h>
 
+#include "daemon/context.h"
 #include "report/view.h"
 #include "util/loop.h"
 #include "util/poller.h"
 
-struct sidecar;
-
 struct monitors {
+    struct context *ctx;
+    struct {
+        const struct unit_watch *unit_watch;
+    } uses;
+
     struct poller *health;            /* NULL: there has been no health URL */
     struct poller_result last_health; /* the URL's last answer; its .tag is the epoch, or 0 for none */
     uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
@@ -23,22 +27,22 @@ struct monitors {
     atomic_bool ending;                                     /* tells the pollers that the sidecar ends */
 };
 
-void monitors_start(struct sidecar *sidecar);
-void monitors_reload_health(struct sidecar *sidecar);
-void monitors_reload_drift(struct sidecar *sidecar);
+void monitors_start(struct monitors *monitors);
+void monitors_reload_health(struct monitors *monitors);
+void monitors_reload_drift(struct monitors *monitors);
 void monitors_end(struct monitors *monitors);
 
 /* Call after each step of the core. Tells the pollers whether this member leads. */
-void monitors_update_epoch(struct sidecar *sidecar);
+void monitors_update_epoch(struct monitors *monitors);
 
 /*
  * Stores and logs which files differ from the leader's. @drift is that list from our row of the member table,
  * or NULL if the row is missing.
  */
-void monitors_set_drift(struct sidecar *sidecar, const char *drift);
+void monitors_set_drift(struct monitors *monitors, const char *drift);
 
 /* The last result of the health URL. */
-enum view_health monitors_health(const struct sidecar *sidecar);
+enum view_health monitors_health(const struct monitors *monitors);
 
 /* ---------------------------------------------------------------- accessors for other files */
 

@@ -2,12 +2,12 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/controller/hooks.h"
-#include "daemon/sidecar.h"
+#include "daemon/controller/hook_setup.h"
 #include "optional/web/notify/webhook.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -144,7 +144,7 @@ static void log_lost_notice(void *userdata, const struct notice *notice, unsigne
 
 /* ---------------------------------------------------------------- all receivers */
 
-static void add_receiver(struct sidecar *sc, struct receiver *r,
+static void add_receiver(struct notifications *n, struct receiver *r,
                          const struct delivery_queue_config *delivery_queue)
 {
     struct delivery_queue *c = NULL;
@@ -158,48 +158,48 @@ static void add_receiver(struct sidecar *sc, struct receiver *r,
         return;
     }
     __atomic_store_n(&r->delivery_queue, c, __ATOMIC_RELEASE);
-    sc->notifications.receivers[sc->notifications.count++] = r;
+    n->receivers[n->count++] = r;
 }
 
-static struct receiver *receiver_new(const struct sidecar *sc, size_t position)
+static struct receiver *receiver_new(const struct notifications *n, size_t position)
 {
     struct receiver *r = calloc(1, sizeof *r);
 
     if (!r) {
         log_error("notice", "This receiver gets no notices", "Free some memory, then restart the sidecar",
-                  "lease=%s receiver=%s error=\"no memory\"", sc->config->name,
+                  "lease=%s receiver=%s error=\"no memory\"", n->ctx->config->name,
                   NAME_OF(&(struct receiver){.position = position}));
         return NULL;
     }
     r->position = position;
     pthread_mutex_init(&r->lock, NULL);
-    r->facts = hooks_make_facts(sc);
+    r->facts = hook_setup_facts(n->ctx);
     return r;
 }
 
-static void start_notify_hook(struct sidecar *sc)
+static void start_notify_hook(struct notifications *n)
 {
-    struct receiver *r = receiver_new(sc, 0);
+    struct receiver *r = receiver_new(n, 0);
 
     if (!r)
         return;
-    r->hook = hooks_make_spec(sc, HOOK_NOTIFY, sc->config->notify, sc->cgroups.notify, 0);
-    r->budget_ns = sc->config->notify_budget_ns;
+    r->hook = hook_setup_spec(n->ctx, HOOK_NOTIFY, n->ctx->config->notify, n->ctx->cgroups.notify, 0);
+    r->budget_ns = n->ctx->config->notify_budget_ns;
     r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
-    add_receiver(sc, r,
+    add_receiver(n, r,
                  &(struct delivery_queue_config){
                      .deliver = run_hook, .failed = log_lost_notice, .userdata = r, .tries = 1});
 }
 
-static void start_webhook(struct sidecar *sc, size_t index)
+static void start_webhook(struct notifications *n, size_t index)
 {
-    struct receiver *r = receiver_new(sc, index + 1);
+    struct receiver *r = receiver_new(n, index + 1);
 
     if (!r)
         return;
-    r->webhook = sc->config->webhooks.list[index];
+    r->webhook = n->ctx->config->webhooks.list[index];
     r->events = r->webhook.events;
-    add_receiver(sc, r,
+    add_receiver(n, r,
                  &(struct delivery_queue_config){.deliver = post_webhook,
                                                  .failed = log_lost_notice,
                                                  .userdata = r,
@@ -208,15 +208,15 @@ static void start_webhook(struct sidecar *sc, size_t index)
                                                  .pause_max_ns = RETRY_PAUSE_MAX_NS});
 }
 
-void notifications_start(struct sidecar *sc)
+void notifications_start(struct notifications *n)
 {
-    if (sc->config->notify[0])
-        start_notify_hook(sc);
-    for (size_t i = 0; i < sc->config->webhooks.count; i++)
-        start_webhook(sc, i);
+    if (n->ctx->config->notify[0])
+        start_notify_hook(n);
+    for (size_t i = 0; i < n->ctx->config->webhooks.count; i++)
+        start_webhook(n, i);
 }
 
-static void queue_notice(const struct sidecar *sc, struct receiver *r, struct notice *notice)
+static void queue_notice(const struct notifications *n, struct receiver *r, struct notice *notice)
 {
     uint64_t dropped;
 
@@ -226,38 +226,40 @@ static void queue_notice(const struct sidecar *sc, struct receiver *r, struct no
                     "Check the receiver",
                     "lease=%s receiver=%s number=%" PRIu64
                     " why=\"the receiver is too slow: its queue is full\"",
-                    sc->config->name, NAME_OF(r), dropped);
+                    n->ctx->config->name, NAME_OF(r), dropped);
 }
 
-void notifications_queue_note(struct sidecar *sc, const struct lease_command *c,
+void notifications_queue_note(struct notifications *n, const struct lease_command *c,
                               const struct statement_event *event)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
 
     snprintf(notice.what, sizeof notice.what, "%s", lease_note_name(c->note.note));
-    snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(role ? c->note.from : sc->lease.role));
-    snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(role ? c->note.role : sc->lease.role));
+    snprintf(notice.from, sizeof notice.from, "%s",
+             lease_role_name(role ? c->note.from : n->ctx->lease->role));
+    snprintf(notice.role, sizeof notice.role, "%s",
+             lease_role_name(role ? c->note.role : n->ctx->lease->role));
     utf8_copy(notice.reason, sizeof notice.reason, event->reason);
-    for (size_t i = 0; i < sc->notifications.count; i++) {
-        struct receiver *r = sc->notifications.receivers[i];
+    for (size_t i = 0; i < n->count; i++) {
+        struct receiver *r = n->receivers[i];
 
         if ((r->events.notes >> c->note.note & 1) || (event->alarm && r->events.alarms))
-            queue_notice(sc, r, &notice);
+            queue_notice(n, r, &notice);
     }
 }
 
-void notifications_queue_alarm(struct sidecar *sc, const struct statement_event *event)
+void notifications_queue_alarm(struct notifications *n, const struct statement_event *event)
 {
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = true};
 
     snprintf(notice.what, sizeof notice.what, "%s", event->what);
-    snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(sc->lease.role));
-    snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(sc->lease.role));
+    snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(n->ctx->lease->role));
+    snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(n->ctx->lease->role));
     utf8_copy(notice.reason, sizeof notice.reason, event->reason);
-    for (size_t i = 0; i < sc->notifications.count; i++)
-        if (sc->notifications.receivers[i]->events.alarms)
-            queue_notice(sc, sc->notifications.receivers[i], &notice);
+    for (size_t i = 0; i < n->count; i++)
+        if (n->receivers[i]->events.alarms)
+            queue_notice(n, n->receivers[i], &notice);
 }
 
 static void drain_and_free(struct receiver *r, uint64_t timeout_ns)
@@ -290,21 +292,21 @@ static struct receiver *take_receiver(struct notifications *list, const struct c
     return NULL;
 }
 
-void notifications_reload(struct sidecar *sc)
+void notifications_reload(struct notifications *n)
 {
-    struct notifications old = sc->notifications, *now = &sc->notifications;
+    struct notifications old = *n;
 
-    now->count = old.count > 0 && old.receivers[0]->position == 0;
-    if (now->count > 0) /* the notify hook stays */
-        steal_ptr(old.receivers[0])->budget_ns = sc->config->notify_budget_ns;
-    for (size_t i = 0; i < sc->config->webhooks.count; i++) {
-        struct receiver *kept = take_receiver(&old, &sc->config->webhooks.list[i]);
+    n->count = old.count > 0 && old.receivers[0]->position == 0;
+    if (n->count > 0) /* the notify hook stays */
+        steal_ptr(old.receivers[0])->budget_ns = n->ctx->config->notify_budget_ns;
+    for (size_t i = 0; i < n->ctx->config->webhooks.count; i++) {
+        struct receiver *kept = take_receiver(&old, &n->ctx->config->webhooks.list[i]);
 
         if (kept) {
             kept->position = i + 1;
-            now->receivers[now->count++] = kept;
+            n->receivers[n->count++] = kept;
         } else {
-            start_webhook(sc, i);
+            start_webhook(n, i);
         }
     }
     for (size_t i = 0; i < old.count; i++)

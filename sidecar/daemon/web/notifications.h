@@ -3,31 +3,33 @@
  * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
  * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
  */
+#include "daemon/context.h"
 #include "report/view.h"
 
-struct sidecar;
 struct receiver;
 
 struct notifications {
+    struct context *ctx;
+
     struct receiver *receivers[VIEW_RECEIVERS_MAX];
     size_t count;
 };
 
 /* Starts a queue for each receiver. If one cannot be set up, this is logged and the sidecar still runs. */
-void notifications_start(struct sidecar *sidecar);
+void notifications_start(struct notifications *notifications);
 
 /* Queues a notice about @note for each receiver whose event filter accepts it. */
-void notifications_queue_note(struct sidecar *sidecar, const struct lease_command *note,
+void notifications_queue_note(struct notifications *notifications, const struct lease_command *note,
                               const struct statement_event *event);
 
 /* Sends an alarm that does not come from the core, such as one about synced files. */
-void notifications_queue_alarm(struct sidecar *sidecar, const struct statement_event *event);
+void notifications_queue_alarm(struct notifications *notifications, const struct statement_event *event);
 
 /*
  * Applies the reloaded webhooks. An unchanged webhook keeps its queue. A changed or removed one tries each of
  * its notices once more.
  */
-void notifications_reload(struct sidecar *sidecar);
+void notifications_reload(struct notifications *notifications);
 
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);
