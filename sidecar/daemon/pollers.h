@@ -1,12 +1,15 @@
 #pragma once
-/* Connects a poller (util/poller.h) to the loop. */
+/* A poller is work (util/work.h) that repeats one check, with a pause of check_interval. */
 #include "daemon/context.h"
-#include "lease/core/timing.h"
-#include "util/loop.h"
-#include "util/poller.h"
+#include "util/work.h"
 
 #define POLLERS_END_TIMEOUT_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
 
-/* Runs @check every check_interval, and calls @on_result in the loop. Logs if that cannot start. */
-void pollers_start(struct context *ctx, const char *what, poller_check_fn check, loop_fn on_result,
-                   void *userdata, struct poller **ret);
+/* Like work_start(), but logs a failure. */
+void pollers_start(struct work **handle, struct context *ctx, const char *what, const struct work_spec *spec);
+
+/* In the poller's thread, after each check. False: it is cancelled. No reload changes the interval. */
+static inline bool pollers_pause(struct work *work, const struct config *config)
+{
+    return work_sleep(work, config->timing.check_interval_ns);
+}

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,7 +29,6 @@
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
-#include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
 #include "util/run_dir.h"
@@ -73,9 +71,9 @@ static void prepare_for(struct reload *r, const struct config *c)
                   c->name);
 }
 
-static void *read_file(void *userdata)
+static void read_file(struct work *, void *task)
 {
-    struct reload *r = userdata;
+    struct reload *r = task;
 
     backoff_end_all_pauses(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
@@ -84,8 +82,6 @@ static void *read_file(void *userdata)
     prepare_for(r, &r->loaded);
     r->address_problem = (struct problem){};
     config_find_floating_ip_problem(&r->loaded, &r->address_problem);
-    eventfd_write(r->fd, 1);
-    return NULL;
 }
 
 /* ---------------------------------------------------------------- in the loop's thread */
@@ -328,12 +324,15 @@ static void reject_config(struct reload *r)
     config_running_save(r->config, NULL, r->real_path);
 }
 
+static void on_file_read(void *userdata, void *);
+
 static void start_reading(struct reload *r)
 {
     r->pending = false;
-    int error = -thread_start_detached(read_file, r, THREAD_DEFAULT_STACK);
+    int error =
+        -work_start(&r->reading, r->ctx->loop,
+                    &(struct work_spec){.run = read_file, .task = r, .on_end = on_file_read, .userdata = r});
 
-    r->reading = error == 0;
     if (error != 0)
         log_error("reload", "Cannot start the reload. Nothing has changed",
                   "Check the limit on processes, and reload", "lease=%s error=\"%s\"", r->config->name,
@@ -354,14 +353,10 @@ static void reject_broken_list(struct reload *r)
         config_errors_add(&r->errors, CONFIG_ERROR, "%s", r->errors.nonfatal[i]);
 }
 
-static void on_file_read(void *userdata)
+static void on_file_read(void *userdata, void *)
 {
     struct reload *r = userdata;
-    eventfd_t count;
 
-    if (eventfd_read(r->fd, &count) < 0)
-        return;
-    r->reading = false;
     r->status.at_s = time(NULL);
     r->status.error[0] = '\0';
     log_warnings(r);
@@ -400,8 +395,5 @@ int reload_start(struct reload *r, struct config *config)
                     LOG_QUOTE(r->refusal.options));
     config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
     unlink(FSIO_PATH(config->run_dir, RUN_RESTART));
-    r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int error = r->fd < 0 ? -errno : loop_watch(r->ctx->loop, r->fd, on_file_read, r);
-
-    return error < 0 ? error : loop_watch_signal(r->ctx->loop, SIGHUP, on_hangup, r);
+    return loop_watch_signal(r->ctx->loop, SIGHUP, on_hangup, r);
 }

@@ -12,6 +12,7 @@
 #include "config/refusal.h"
 #include "daemon/context.h"
 #include "report/view.h"
+#include "util/work.h"
 
 struct reload {
     struct context *ctx;
@@ -25,11 +26,11 @@ struct reload {
         struct sync_child *sync;
     } uses;
 
-    struct config *config; /* the active configuration */
-    int fd;
+    struct config *config;    /* the active configuration */
     char real_path[PATH_MAX]; /* of the configuration file; the reading thread changes it */
     bool has_curl;
-    bool reading, pending; /* pending: SIGHUP arrived during the read */
+    struct work *reading;
+    bool pending; /* SIGHUP arrived during the read */
 
     /* owned by the thread while it reads */
     struct config loaded;

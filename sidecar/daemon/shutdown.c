@@ -1,20 +1,15 @@
 #include "daemon/shutdown.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 
 #include "controller/systemd/manager.h"
 #include "util/format.h"
 #include "util/log.h"
 #include "util/service.h"
-#include "util/thread.h"
 
 #define STACK_SIZE    ((size_t)512 * 1024)
 #define STOP_EXTRA_US UINT64_C(10000000) /* added to the time that we ask systemd for at a stop */
-
-enum { ANSWER_STAYS = 1, ANSWER_ENDS };
 
 /*
  * Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. After
@@ -63,26 +58,27 @@ void shutdown_follow_systemd(struct shutdown *s)
     begin(s);
 }
 
-static void *ask_thread(void *userdata)
-{
-    const struct shutdown *s = userdata;
-    struct manager manager = {.deadline_ns = s->deadline_ns};
-    bool ends = manager_ends_sidecar(&manager, s->ctx->config->name);
+struct question {
+    const char *lease;
+    uint64_t deadline_ns;
+    bool sidecar_ends; /* the answer */
+};
 
+static void ask_systemd(struct work *, void *task)
+{
+    struct question *q = task;
+    struct manager manager = {.deadline_ns = q->deadline_ns};
+
+    q->sidecar_ends = manager_ends_sidecar(&manager, q->lease);
     manager_close(&manager);
-    eventfd_write(s->fd, ends ? ANSWER_ENDS : ANSWER_STAYS);
-    return NULL;
 }
 
-static void on_answer(void *userdata)
+static void on_answer(void *userdata, void *task)
 {
     struct shutdown *s = userdata;
-    eventfd_t answer;
+    const struct question *q = task;
 
-    if (eventfd_read(s->fd, &answer) < 0)
-        return;
-    s->asking = false;
-    if (answer == ANSWER_ENDS)
+    if (q->sidecar_ends)
         shutdown_follow_systemd(s);
     else
         event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
@@ -90,20 +86,24 @@ static void on_answer(void *userdata)
 
 void shutdown_update(struct shutdown *s)
 {
-    if (s->asking || !lease_awaits_host(s->ctx->lease))
+    if (s->question || !lease_awaits_host(s->ctx->lease))
         return;
-    s->deadline_ns = clocks_boot_ns() + s->ctx->config->timing.ttl_ns;
-    s->asking = thread_start_detached(ask_thread, s, STACK_SIZE) == 0;
-    if (!s->asking) /* a controller that has used up the host's processes must be stopped now */
+    struct question q = {s->ctx->config->name, clocks_boot_ns() + s->ctx->config->timing.ttl_ns};
+    const struct work_spec spec = {.run = ask_systemd,
+                                   .task = &q,
+                                   .task_size = sizeof q,
+                                   .stack_size = STACK_SIZE,
+                                   .on_end = on_answer,
+                                   .userdata = s};
+
+    /* A controller that has used up the host's processes must be stopped now. */
+    if (work_start(&s->question, s->ctx->loop, &spec) < 0)
         event_queue_push(&s->ctx->events, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
 }
 
 int shutdown_init(struct shutdown *s)
 {
-    s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->fd < 0 ? -errno : loop_watch(s->ctx->loop, s->fd, on_answer, s);
+    int r = loop_watch_signal(s->ctx->loop, SIGTERM, on_signal, s);
 
-    if (r >= 0)
-        r = loop_watch_signal(s->ctx->loop, SIGTERM, on_signal, s);
     return r < 0 ? r : loop_watch_signal(s->ctx->loop, SIGINT, on_signal, s);
 }

@@ -1,16 +1,14 @@
 #pragma once
 /* Begins the sidecar's end: on a signal, or because systemd is found to be shutting down (R9.12). */
-#include <stdint.h>
+#include "util/work.h"
 
 #include "daemon/context.h"
 
 struct shutdown {
     struct context *ctx;
 
-    bool restarts;        /* the sidecar is ending, so that systemd restarts it */
-    int fd;               /* an eventfd with the answer of the thread */
-    bool asking;          /* that thread runs */
-    uint64_t deadline_ns; /* for its question */
+    bool restarts;         /* the sidecar is ending, so that systemd restarts it */
+    struct work *question; /* to systemd */
 };
 
 /* Watches SIGTERM and SIGINT. Returns 0 or -errno. */

@@ -130,28 +130,21 @@ static void on_wake(void *userdata)
     push_and_step(userdata, &e);
 }
 
-static void on_saved(void *userdata)
+static void on_saved(void *userdata, uint32_t id, int error)
 {
     struct sidecar *sc = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_SAVED};
-    uint32_t id;
-    int error;
+    struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = id, .ok = error >= 0}};
 
-    while (saver_take_result(sc->saver, &id, &error)) {
-        if (error < 0) {
-            fitness_note_save_failed(&sc->fitness);
-            errors_set_last(&sc->errors, "state file: %s", strerror(-error));
-            if (!errors_throttle(&sc->errors, errors_last(&sc->errors))) /* the write is retried */
-                log_error(
-                    "state",
-                    "Cannot write the state file. Nothing is started or released until it can be written",
-                    "Check the space and the permissions of state_dir", "lease=%s folder=%s error=\"%s\"",
-                    sc->ctx.config->name, sc->ctx.config->state_dir, strerror(-error));
-        }
-        e.saved.id = id;
-        e.saved.ok = error >= 0;
-        push_and_step(sc, &e);
+    if (error < 0) {
+        fitness_note_save_failed(&sc->fitness);
+        errors_set_last(&sc->errors, "state file: %s", strerror(-error));
+        if (!errors_throttle(&sc->errors, errors_last(&sc->errors))) /* the write is retried */
+            log_error("state",
+                      "Cannot write the state file. Nothing is started or released until it can be written",
+                      "Check the space and the permissions of state_dir", "lease=%s folder=%s error=\"%s\"",
+                      sc->ctx.config->name, sc->ctx.config->state_dir, strerror(-error));
     }
+    push_and_step(sc, &e);
 }
 
 /* ---------------------------------------------------------------- database */
@@ -408,7 +401,6 @@ static void on_floating_ips(void *userdata)
 {
     struct sidecar *sc = userdata;
 
-    floating_ips_take_report(&sc->floating_ips);
     condition_set_each(&sc->ctx, CONDITION_ADDRESS, &floating_ips_report(&sc->floating_ips)->problem, 1);
     fitness_report_if_changed(&sc->fitness);
     detail_publish(&sc->detail);
@@ -432,19 +424,15 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
     struct lease_event e = {.type = LEASE_EVENT_START, .start = *saved};
     int r = shutdown_init(&sc->shutdown);
 
+    hooks_init(&sc->hooks);
     if (r >= 0)
-        r = saver_new(sc->ctx.config->state_dir, sc->ctx.config->member, &sc->saver);
-    if (r >= 0)
-        r = loop_watch(sc->ctx.loop, saver_fd(sc->saver), on_saved, sc);
-    if (r >= 0)
-        r = hooks_init(&sc->hooks);
+        r = saver_new(sc->ctx.loop, sc->ctx.config->state_dir, sc->ctx.config->member, on_saved, sc,
+                      &sc->saver);
     if (r >= 0)
         copy_watch_init(&sc->copy_watch, saved->adopt);
     timers_init(&sc->timers);
     if (r >= 0)
-        r = floating_ips_init(&sc->floating_ips);
-    if (r >= 0)
-        r = loop_watch(sc->ctx.loop, floating_ips_fd(&sc->floating_ips), on_floating_ips, sc);
+        r = floating_ips_init(&sc->floating_ips, on_floating_ips, sc);
     if (r >= 0)
         r = tracking_start(&sc->tracking);
     if (r >= 0)

@@ -2,10 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <systemd/sd-event.h>
 #include <time.h>
 #include <unistd.h>
@@ -39,6 +42,13 @@ struct loop {
     struct histogram lateness;
     loop_fn after_fn;
     void *after_userdata;
+    bool is_exiting;
+
+    sd_event_source *post_source;
+    int post_fd;               /* an eventfd that wakes the loop */
+    pthread_mutex_t post_lock; /* for the posts, and their private fields */
+    struct loop_post *posts;   /* the oldest first */
+    atomic_uint post_count;
 };
 
 /* The total time for which the loop's thread has waited for a CPU. Callbacks in a row share one reading. */
@@ -102,6 +112,72 @@ static void fire_early_timers(struct loop *loop)
     }
 }
 
+/* The link that points to @post; for NULL, the end of the queue. The lock is held. */
+static struct loop_post **find_link(struct loop *loop, const struct loop_post *post)
+{
+    struct loop_post **link = &loop->posts;
+
+    while (*link != post)
+        link = &(*link)->next;
+    return link;
+}
+
+void loop_post(struct loop *loop, struct loop_post *post)
+{
+    pthread_mutex_lock(&loop->post_lock);
+    if (!post->is_queued) {
+        post->is_queued = true;
+        post->next = NULL;
+        *find_link(loop, NULL) = post;
+        loop->post_count++;
+    }
+    pthread_mutex_unlock(&loop->post_lock);
+    if (!post->is_lazy)
+        eventfd_write(loop->post_fd, 1);
+}
+
+void loop_withdraw(struct loop *loop, struct loop_post *post)
+{
+    pthread_mutex_lock(&loop->post_lock);
+    if (post->is_queued) {
+        post->is_queued = false;
+        *find_link(loop, post) = post->next;
+        loop->post_count--;
+    }
+    pthread_mutex_unlock(&loop->post_lock);
+}
+
+/* Leaves later posts for the next round, so that a busy thread cannot keep the timers from firing. */
+static void call_posts(struct loop *loop)
+{
+    for (unsigned left = loop->post_count; left > 0 && !loop->is_exiting; left--) {
+        pthread_mutex_lock(&loop->post_lock);
+        struct loop_post *post = loop->posts;
+
+        pthread_mutex_unlock(&loop->post_lock);
+        if (!post)
+            return;
+        loop_withdraw(loop, post);
+        timed_call(&(struct watch){.loop = loop, .fn = post->fn, .userdata = post->userdata});
+    }
+}
+
+/* Does all that can share this wake-up. */
+static void use_wakeup(struct loop *loop)
+{
+    call_posts(loop);
+    fire_early_timers(loop);
+}
+
+static int on_post(sd_event_source *, int fd, uint32_t, void *userdata)
+{
+    eventfd_t count;
+
+    eventfd_read(fd, &count);
+    use_wakeup(userdata);
+    return 0;
+}
+
 static int on_io(sd_event_source *s, int fd, uint32_t revents, void *userdata)
 {
     (void)s;
@@ -110,7 +186,7 @@ static int on_io(sd_event_source *s, int fd, uint32_t revents, void *userdata)
     struct loop *loop = ((struct watch *)userdata)->loop;
 
     timed_call(userdata);
-    fire_early_timers(loop);
+    use_wakeup(loop);
     return 0;
 }
 
@@ -123,7 +199,7 @@ static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
     histogram_add(&w->loop->lateness, sub_u64(now, due));
     w->earliest_ns = 0;
     timed_call(w);
-    fire_early_timers(w->loop);
+    use_wakeup(w->loop);
     return 0;
 }
 
@@ -149,13 +225,17 @@ int loop_new(struct loop **ret)
         loop->watches[i] = (struct watch){.loop = loop, .fd = -1};
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         loop->timers[i] = (struct watch){.loop = loop, .fd = -1};
-    int r = sd_event_new(&loop->event);
+    pthread_mutex_init(&loop->post_lock, NULL);
+    loop->schedstat_fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+    loop->post_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = loop->post_fd < 0 ? -errno : sd_event_new(&loop->event);
 
+    if (r >= 0)
+        r = sd_event_add_io(loop->event, &loop->post_source, loop->post_fd, EPOLLIN, on_post, loop);
     if (r < 0) {
-        free(loop);
+        loop_free(loop);
         return r;
     }
-    loop->schedstat_fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
     *ret = loop;
     return 0;
 }
@@ -168,7 +248,10 @@ struct loop *loop_free(struct loop *loop)
         sd_event_source_unref(loop->watches[i].source);
     for (unsigned i = 0; i < LOOP_TIMERS; i++)
         sd_event_source_unref(loop->timers[i].source);
+    sd_event_source_unref(loop->post_source);
     sd_event_unref(loop->event);
+    closep(&loop->post_fd);
+    pthread_mutex_destroy(&loop->post_lock);
     closep(&loop->schedstat_fd);
     free(loop);
     return NULL;
@@ -185,8 +268,14 @@ int loop_run(struct loop *loop)
     return sd_event_loop(loop->event);
 }
 
+int loop_run_once(struct loop *loop, uint64_t timeout_ns)
+{
+    return sd_event_run(loop->event, timeout_ns / 1000);
+}
+
 void loop_exit(struct loop *loop, int code)
 {
+    loop->is_exiting = true;
     sd_event_exit(loop->event, code);
 }
 

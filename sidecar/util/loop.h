@@ -24,6 +24,9 @@ void loop_set_after_callback(struct loop *loop, loop_fn fn, void *userdata);
 int loop_run(struct loop *loop);
 void loop_exit(struct loop *loop, int code);
 
+/* Runs one round, and waits at most @timeout_ns for an event. 0: none came. Or a negative errno. */
+int loop_run_once(struct loop *loop, uint64_t timeout_ns);
+
 /* Calls @fn whenever @fd is readable (or hung up), until loop_unwatch(). */
 int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata);
 void loop_unwatch(struct loop *loop, int fd);
@@ -40,6 +43,21 @@ int loop_set_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn
  * with other work. A wake-up costs more than most callbacks.
  */
 int loop_set_inexact_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
+
+/* A call that any thread can ask the loop to make. util/work.h is built on it. */
+struct loop_post {
+    loop_fn fn;
+    void *userdata;
+    bool is_lazy; /* it does not wake the loop, and is called after the next callback */
+
+    /* private; zero at first */
+    bool is_queued;
+    struct loop_post *next;
+};
+
+/* Queues the call, unless it is queued already. Any thread. */
+void loop_post(struct loop *loop, struct loop_post *post);
+void loop_withdraw(struct loop *loop, struct loop_post *post);
 
 /* The longest time that one callback took. */
 uint64_t loop_longest_stall_ns(const struct loop *loop);

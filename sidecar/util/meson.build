@@ -4,11 +4,12 @@ build_version = vcs_tag(command: [meson.project_source_root() / 'packaging/versi
   input: 'build_version.c.in', output: 'build_version.c')
 libutil = static_library('util',
   'address.c', 'advice.c', 'clocks.c', 'executable.c', 'format.c', 'fsio.c', 'histogram.c', 'line_matcher.c',
-  'log.c', 'parse.c', 'poller.c', 'problem.c', 'service.c', 'spelling.c', 'strbuf.c', 'subprocess.c',
+  'log.c', 'parse.c', 'problem.c', 'service.c', 'spelling.c', 'strbuf.c', 'subprocess.c',
   'shell_token.c', 'thread.c', 'unreadable.c', 'utf8.c', 'wait.c', 'wordlist.c', build_version,
   include_directories: inc_sidecar)
 util_dep = declare_dependency(link_with: libutil, include_directories: inc_sidecar, dependencies: dep_threads)
 
-libloop = static_library('loop', 'loop.c', include_directories: inc_sidecar, dependencies: dep_systemd)
+libloop = static_library('loop', 'loop.c', 'work.c', include_directories: inc_sidecar,
+  dependencies: dep_systemd)
 loop_dep = declare_dependency(link_with: libloop, include_directories: inc_sidecar,
   dependencies: [dep_systemd, util_dep])

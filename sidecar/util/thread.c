@@ -51,14 +51,9 @@ static void *thread_main(void *userdata)
 
 int thread_start(struct thread *t, thread_fn run, void *userdata, size_t stack_size)
 {
-    pthread_condattr_t monotonic;
-
     *t = (struct thread){.run = run, .userdata = userdata};
     pthread_mutex_init(&t->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&t->cond, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    pthread_cond_init(&t->cond, NULL);
     int r = create_thread(&t->id, thread_main, t, stack_size, PTHREAD_CREATE_JOINABLE);
 
     if (r < 0)
@@ -88,10 +83,12 @@ void thread_wait_for_wake(struct thread *t)
     pthread_cond_wait(&t->cond, &t->lock);
 }
 
-static struct timespec from_now(uint64_t ns)
+struct timespec thread_time_in(uint64_t ns)
 {
     struct timespec until;
 
+    if (ns == THREAD_FOREVER)
+        return (struct timespec){.tv_sec = INT32_MAX};
     clock_gettime(CLOCK_MONOTONIC, &until);
     ns += (uint64_t)until.tv_nsec;
     until.tv_sec += (time_t)(ns / NS_PER_S);
@@ -99,20 +96,25 @@ static struct timespec from_now(uint64_t ns)
     return until;
 }
 
+bool thread_wait_until(pthread_cond_t *cond, pthread_mutex_t *lock, const struct timespec *until)
+{
+    return pthread_cond_clockwait(cond, lock, CLOCK_MONOTONIC, until) != ETIMEDOUT;
+}
+
 void thread_wait_at_most(struct thread *t, uint64_t ns)
 {
-    struct timespec until = from_now(ns);
+    struct timespec until = thread_time_in(ns);
 
     if (!t->stopping)
-        pthread_cond_timedwait(&t->cond, &t->lock, &until);
+        thread_wait_until(&t->cond, &t->lock, &until);
 }
 
 /* The lock is held. */
 static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
 {
-    struct timespec until = from_now(ns);
+    struct timespec until = thread_time_in(ns);
 
-    while (!*flag && pthread_cond_timedwait(&t->cond, &t->lock, &until) != ETIMEDOUT)
+    while (!*flag && thread_wait_until(&t->cond, &t->lock, &until))
         ;
 }
 
@@ -143,10 +145,7 @@ void thread_request_stop(struct thread *t)
 bool thread_wait_for_return(struct thread *t, uint64_t timeout_ns)
 {
     thread_lock(t);
-    while (timeout_ns == THREAD_FOREVER && !t->returned)
-        thread_wait_for_wake(t);
-    if (!t->returned)
-        wait_for_flag(t, &t->returned, timeout_ns);
+    wait_for_flag(t, &t->returned, timeout_ns);
     bool returned = t->returned;
 
     thread_unlock(t);

@@ -2,9 +2,8 @@
 /*
  * The lifecycle of a worker thread: start, wake, stop, and an end with a time limit.
  *
- * The event loop must never wait, so disks, networks and other processes are left to worker threads. Each has
- * one lock, which also protects the data that it shares with its owner. All signals are blocked in it: they
- * belong to the loop.
+ * Each has one lock, which also protects the data that it shares with its owner. All signals are blocked in
+ * it: they belong to the loop. A thread whose results go to the loop uses util/work.h instead.
  */
 #include <pthread.h>
 #include <stddef.h>
@@ -32,6 +31,10 @@ int thread_start(struct thread *thread, thread_fn run, void *userdata, size_t st
 
 /* Starts a thread for one job that is never stopped or joined. Returns 0 or -errno. */
 int thread_start_detached(void *(*run)(void *userdata), void *userdata, size_t stack_size);
+
+/* For any condition variable: the time in @ns from now, and a wait until then. False: that time has come. */
+struct timespec thread_time_in(uint64_t ns);
+bool thread_wait_until(pthread_cond_t *cond, pthread_mutex_t *lock, const struct timespec *until);
 
 void thread_lock(struct thread *thread);
 void thread_unlock(struct thread *thread);

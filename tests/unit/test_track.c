@@ -90,16 +90,18 @@ void __wrap_job_watch_process(struct job_watch *watch)
 }
 // NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
 
+static void note_if_down(void *down, const struct track_report *report)
+{
+    *(bool *)down |= report->state == TRACK_DOWN;
+}
+
 static bool is_reported_down(void)
 {
-    struct track_report report;
     bool down = false;
 
     looks = 0;
     assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, fds), 0);
-    track_units("proxy.service", fds[1]);
-    while (recv(fds[0], &report, sizeof report, MSG_DONTWAIT) > 0)
-        down = down || report.state == TRACK_DOWN;
+    track_units("proxy.service", fds[1], note_if_down, &down);
     close(fds[0]);
     close(fds[1]);
     return down;

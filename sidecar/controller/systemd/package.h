@@ -27,7 +27,7 @@ bool package_stop_can_be_held(const struct unit_set *set, const struct unit_info
 
 /*
  * Waits until the package's script has tried to start the units @names, the package manager has ended, or
- * @cancel_fd is hung up. Debian's scripts start only enabled units. For any other unit, the wait ends once
+ * @cancel_fd is readable. Debian's scripts start only enabled units. For any other unit, the wait ends once
  * dpkg has configured its package.
  */
 void package_await_start(const char *names, int cancel_fd);

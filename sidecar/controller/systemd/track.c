@@ -1,7 +1,6 @@
 #include "controller/systemd/track.h"
 
 #include <string.h>
-#include <sys/socket.h>
 
 #include "controller/proc/pidref.h"
 #include "controller/systemd/drop_in.h"
@@ -156,7 +155,7 @@ static void assess_without_systemd(struct track *t)
     }
 }
 
-/* False: @fd is hung up. */
+/* False: @fd is readable. */
 static bool await_event(struct track *t, int fd)
 {
     struct pollfd fds[UNIT_SET_MAX + 2] = {{.fd = fd, .events = POLLIN}, job_watch_pollfd(&t->jobs)};
@@ -176,7 +175,7 @@ static bool await_event(struct track *t, int fd)
     return fds[0].revents == 0;
 }
 
-void track_units(const char *names, int fd)
+void track_units(const char *names, int cancel_fd, track_fn on_change, void *userdata)
 {
     struct track t = {.names = names};
 
@@ -191,8 +190,8 @@ void track_units(const char *names, int fd)
             assess_without_systemd(&t);
         if (t.report.how != before.how || t.report.leased != before.leased ||
             strcmp(t.report.unit, before.unit) != 0)
-            send(fd, &t.report, sizeof t.report, MSG_NOSIGNAL);
-    } while (await_event(&t, fd));
+            on_change(userdata, &t.report);
+    } while (await_event(&t, cancel_fd));
     job_watch_close(&t.jobs);
     unit_set_deinit(&t.set);
 }

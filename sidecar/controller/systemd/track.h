@@ -23,5 +23,7 @@ struct track_report {
 /* @before: its last state. @has_process: false if it should have one, but has none. Pure. */
 enum track_state track_assess(const struct unit_info *unit, enum track_state before, bool has_process);
 
-/* Sends a report to the socket @fd at each change. Blocks until that is hung up. */
-void track_units(const char *names, int fd);
+typedef void (*track_fn)(void *userdata, const struct track_report *report);
+
+/* Calls @on_change at each change. Blocks until @cancel_fd is readable; with -1, for ever. */
+void track_units(const char *names, int cancel_fd, track_fn on_change, void *userdata);

@@ -31,6 +31,7 @@ struct watch_spec {
     struct job_watch *ret_references;
     /* Called for each timer whenever its last run may have changed. May be NULL. */
     void (*on_timer)(const struct watch_spec *spec, const struct timer_run *run);
+    void *userdata;
 };
 
 /* Blocks until the units end, or cancel_fd is readable or hung up. */

@@ -1,8 +1,6 @@
 #include "daemon/address/floating_ips.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/eventfd.h>
 
 #include "daemon/controller/guardian.h"
 #include "optional/address/owned.h"
@@ -36,10 +34,14 @@ static void give_order(struct floating_ips *f, enum ip_keeper_task task)
         ip_keeper_set_order(f->keeper, &f->order);
 }
 
+static void take_report(void *userdata, const void *report);
+
 static int start_keeper(struct floating_ips *f)
 {
-    return ip_keeper_new(f->ctx->config->name, f->ctx->config->run_dir, guardian_page(f->uses.guardian),
-                         f->fd, &f->keeper);
+    const struct ip_keeper_config config = {f->ctx->config->name, f->ctx->config->run_dir,
+                                            guardian_page(f->uses.guardian), take_report, f};
+
+    return ip_keeper_new(f->ctx->loop, &config, &f->keeper);
 }
 
 static const struct ip_keeper_address *find_reported(const struct floating_ips *f, const struct address *a)
@@ -121,15 +123,14 @@ const struct problem *floating_ips_kept(const struct floating_ips *f)
     return f->report.order_id == f->order.id ? &f->report.kept : NULL;
 }
 
-int floating_ips_init(struct floating_ips *f)
+int floating_ips_init(struct floating_ips *f, loop_fn on_report, void *userdata)
 {
     struct address left[OWNED_MAX];
+    int r = 0;
 
-    used_ips_load(&f->used, f->ctx->config, wordlist_has(f->refusal.options, "floating_ip"));
-    f->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = f->fd < 0 ? -errno : 0;
-
-    if (r == 0 && (f->ctx->config->floating_ip.count > 0 || owned_list(f->ctx->config->run_dir, left) != 0))
+    used_ips_load(&f->used, f->ctx->loop, f->ctx->config, wordlist_has(f->refusal.options, "floating_ip"));
+    f->on_report = (struct loop_post){.fn = on_report, .userdata = userdata};
+    if (f->ctx->config->floating_ip.count > 0 || owned_list(f->ctx->config->run_dir, left) != 0)
         r = start_keeper(f);
     give_order(f, IP_KEEPER_KEEP);
     return r;
@@ -144,7 +145,8 @@ void floating_ips_reload(struct floating_ips *f)
                     "the thread for the floating IPs cannot start: %s\n"
                     "check the limit on processes, and restart the sidecar",
                     strerror(-r));
-        eventfd_write(f->fd, 1);
+        f->ctx->status_due = true;
+        loop_post(f->ctx->loop, &f->on_report);
     }
     floating_ips_observe_use(f);
     give_order(f, f->order.task);
@@ -237,16 +239,14 @@ void floating_ips_compare_networks(struct floating_ips *f)
     event_queue_push(&f->ctx->events, &e);
 }
 
-void floating_ips_take_report(struct floating_ips *f)
+static void take_report(void *userdata, const void *report)
 {
+    struct floating_ips *f = userdata;
     bool was_lost = f->report.lost && f->report.problem.text[0];
     const struct uplink_report network = f->report.network;
     const struct problem withheld = f->report.why_withheld;
-    eventfd_t count;
 
-    eventfd_read(f->fd, &count);
-    if (f->keeper)
-        ip_keeper_get_report(f->keeper, &f->report);
+    f->report = *(const struct ip_keeper_report *)report;
     f->ctx->status_due = true;
     log_network(f, &network);
     if (f->report.why_withheld.text[0] && strcmp(f->report.why_withheld.text, withheld.text) != 0)
@@ -266,6 +266,7 @@ void floating_ips_take_report(struct floating_ips *f)
                   f->report.problem.remedy, "lease=%s why=%s", f->ctx->config->name,
                   LOG_QUOTE(f->report.problem.text));
     }
+    f->on_report.fn(f->on_report.userdata);
 }
 
 enum floating_ips_result floating_ips_add(struct floating_ips *f)

@@ -16,8 +16,8 @@ struct floating_ips {
         const struct guardian_link *guardian;
     } uses;
 
-    struct ip_keeper *keeper; /* NULL: none was needed so far */
-    int fd;                   /* readable when the keeper has a new report */
+    struct ip_keeper *keeper;   /* NULL: none was needed so far */
+    struct loop_post on_report; /* the caller's function for a new report */
     struct ip_keeper_order order;
     struct ip_keeper_report report;
     uint64_t lease_end_ns;  /* the lease's end according to the last write sent; CLOCK_BOOTTIME */
@@ -28,11 +28,11 @@ struct floating_ips {
     struct config_refusal refusal; /* the options that a reload has refused (R28) */
 };
 
-int floating_ips_init(struct floating_ips *floating_ips); /* 0 or -errno */
+/* The loop calls @on_report after each new report. 0 or -errno. */
+int floating_ips_init(struct floating_ips *floating_ips, loop_fn on_report, void *userdata);
 void floating_ips_reload(struct floating_ips *floating_ips);
 /* Tells the keeper when this member has begun to lead. Call after each step of the core. */
 void floating_ips_update(struct floating_ips *floating_ips);
-void floating_ips_take_report(struct floating_ips *floating_ips);
 
 /* Call before floating_ips_init() and floating_ips_reload(). */
 static inline void floating_ips_set_refusal(struct floating_ips *floating_ips,
@@ -90,11 +90,6 @@ void floating_ips_status(const struct floating_ips *floating_ips, struct view_fl
 static inline const struct ip_keeper_report *floating_ips_report(const struct floating_ips *floating_ips)
 {
     return &floating_ips->report;
-}
-
-static inline int floating_ips_fd(const struct floating_ips *floating_ips)
-{
-    return floating_ips->fd;
 }
 
 static inline bool floating_ips_lost_for_good(const struct floating_ips *floating_ips)

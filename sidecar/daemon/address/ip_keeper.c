@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/eventfd.h>
 
 #include "controller/unit.h"
 #include "optional/address/neighbour.h"
@@ -18,8 +17,8 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/macro.h"
-#include "util/thread.h"
 #include "util/wordlist.h"
+#include "util/work.h"
 
 #define PASS_NS          NS_PER_S
 #define QUICK_PASS_NS    (200 * NS_PER_MS)
@@ -39,18 +38,15 @@ struct owned_ip {
 struct ip_keeper {
     const char *lease, *run_dir;
     const struct page *page;
-    int report_fd;
-    struct thread thread;
+    struct work *work;
 
-    /* under the thread's lock */
+    pthread_mutex_t lock; /* for these two */
     struct ip_keeper_order next_order;
-    struct ip_keeper_report last_report;
     uint64_t gone_by_ns;
-    bool woken;
 
     /* only the keeper thread uses these */
     struct ip_keeper_order order;
-    struct ip_keeper_report report;
+    struct ip_keeper_report report, last_report;
     struct page_clock clock;
     struct owned_ip owned[OWNED_MAX + FLOATING_IPS_MAX];
     size_t owned_count;
@@ -168,11 +164,11 @@ static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
  */
 static uint32_t reserve_lifetime_s(struct ip_keeper *k)
 {
-    thread_lock(&k->thread);
+    pthread_mutex_lock(&k->lock);
     uint32_t lifetime_s = floating_ip_lifetime_s(lease_left_ns(k));
 
     k->gone_by_ns = max_u64(k->gone_by_ns, clocks_boot_ns() + floating_ip_gone_after_ns(lifetime_s));
-    thread_unlock(&k->thread);
+    pthread_mutex_unlock(&k->lock);
     return lifetime_s;
 }
 
@@ -453,60 +449,68 @@ static void run_pass(struct ip_keeper *k)
         k->pause_ns = min_u64(k->pause_ns, QUICK_PASS_NS);
 }
 
-/* Passes the report to the loop's thread, and wakes it if the report has changed. Call with the lock. */
-static void publish(struct ip_keeper *k)
+/* False: there is none yet. */
+static bool take_order(struct ip_keeper *k)
 {
+    pthread_mutex_lock(&k->lock);
+    k->order = k->next_order;
+    pthread_mutex_unlock(&k->lock);
+    return k->order.id != 0;
+}
+
+/* Passes gone_by_ns to the loop, and the report if it has changed. */
+static void publish(struct ip_keeper *k, struct work *work)
+{
+    pthread_mutex_lock(&k->lock);
     k->gone_by_ns = 0;
     for (size_t i = 0; i < k->owned_count; i++)
         k->gone_by_ns = max_u64(k->gone_by_ns, k->owned[i].gone_by_ns);
+    pthread_mutex_unlock(&k->lock);
     // NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): both began as zeros
     if (memcmp(&k->last_report, &k->report, sizeof k->report) == 0)
         return;
     memcpy(&k->last_report, &k->report, sizeof k->report);
-    eventfd_write(k->report_fd, 1);
+    work_report(work, &k->report);
 }
 
-static void keeper_thread(void *userdata)
+static void run_keeper(struct work *work, void *task)
 {
-    struct ip_keeper *k = userdata;
+    struct ip_keeper *k = task;
 
     pthread_setname_np(pthread_self(), "floating-ip");
-    thread_lock(&k->thread);
-    while (k->next_order.id == 0)
-        thread_wait_for_wake(&k->thread);
-    for (;;) {
-        k->order = k->next_order;
-        k->woken = false;
-        thread_unlock(&k->thread);
+    do {
+        k->pause_ns = PASS_NS;
+        if (!take_order(k))
+            continue;
         memset(&k->report, 0, sizeof k->report);
         k->report.order_id = k->order.id;
-        k->pause_ns = PASS_NS;
         run_pass(k);
-        thread_lock(&k->thread);
-        publish(k);
-        if (!k->woken)
-            thread_wait_at_most(&k->thread, k->pause_ns);
-    }
+        publish(k, work);
+    } while (work_sleep(work, k->pause_ns));
 }
 
 /* ---------------------------------------------------------------- for the loop */
 
-int ip_keeper_new(const char *lease, const char *run_dir, const struct page *page, int report_fd,
-                  struct ip_keeper **ret)
+int ip_keeper_new(struct loop *loop, const struct ip_keeper_config *config, struct ip_keeper **ret)
 {
     struct ip_keeper *k = malloc(sizeof *k); /* never freed: its thread may wait in the kernel */
 
     if (!k)
         return -ENOMEM;
-    *k = (struct ip_keeper){.lease = lease,
-                            .run_dir = run_dir,
-                            .page = page,
-                            .report_fd = report_fd,
+    *k = (struct ip_keeper){.lease = config->lease,
+                            .run_dir = config->run_dir,
+                            .page = config->page,
+                            .lock = PTHREAD_MUTEX_INITIALIZER,
                             .gone_by_ns = UNKNOWN,
                             .probes = PROBES_INIT,
                             .uplinks = UPLINKS_INIT,
                             .announce_fd = -1};
-    int r = thread_start(&k->thread, keeper_thread, k, THREAD_DEFAULT_STACK);
+    int r = work_start(&k->work, loop,
+                       &(struct work_spec){.run = run_keeper,
+                                           .task = k,
+                                           .on_report = config->on_report,
+                                           .userdata = config->userdata,
+                                           .report_size = sizeof k->report});
 
     if (r < 0)
         free(k);
@@ -517,32 +521,22 @@ int ip_keeper_new(const char *lease, const char *run_dir, const struct page *pag
 
 void ip_keeper_wake(struct ip_keeper *k)
 {
-    thread_lock(&k->thread);
-    k->woken = true;
-    thread_wake(&k->thread);
-    thread_unlock(&k->thread);
+    work_wake(k->work);
 }
 
 void ip_keeper_set_order(struct ip_keeper *k, const struct ip_keeper_order *order)
 {
-    thread_lock(&k->thread);
+    pthread_mutex_lock(&k->lock);
     k->next_order = *order;
-    thread_unlock(&k->thread);
+    pthread_mutex_unlock(&k->lock);
     ip_keeper_wake(k);
-}
-
-void ip_keeper_get_report(struct ip_keeper *k, struct ip_keeper_report *ret)
-{
-    thread_lock(&k->thread);
-    *ret = k->last_report;
-    thread_unlock(&k->thread);
 }
 
 uint64_t ip_keeper_gone_by_ns(struct ip_keeper *k)
 {
-    thread_lock(&k->thread);
+    pthread_mutex_lock(&k->lock);
     uint64_t gone_by_ns = k->gone_by_ns;
 
-    thread_unlock(&k->thread);
+    pthread_mutex_unlock(&k->lock);
     return gone_by_ns;
 }

@@ -8,6 +8,7 @@
  */
 #include "controller/guardian/page.h"
 #include "optional/address/uplink.h"
+#include "util/loop.h"
 
 enum ip_keeper_task {
     IP_KEEPER_KEEP,   /* add nothing; renew what an earlier sidecar left, as we may go on leading */
@@ -55,15 +56,18 @@ struct ip_keeper_report {
 
 struct ip_keeper;
 
-/*
- * The keeper writes to the eventfd @report_fd when its report has changed. The pointers must stay valid. 0 or
- * -errno.
- */
-int ip_keeper_new(const char *lease, const char *run_dir, const struct page *page, int report_fd,
-                  struct ip_keeper **ret);
+struct ip_keeper_config {
+    const char *lease, *run_dir;
+    const struct page *page;
+    /* Called in the loop with a struct ip_keeper_report, when that has changed. */
+    void (*on_report)(void *userdata, const void *report);
+    void *userdata;
+};
+
+/* The pointers in @config must stay valid. 0 or -errno. */
+int ip_keeper_new(struct loop *loop, const struct ip_keeper_config *config, struct ip_keeper **ret);
 
 void ip_keeper_set_order(struct ip_keeper *keeper, const struct ip_keeper_order *order);
-void ip_keeper_get_report(struct ip_keeper *keeper, struct ip_keeper_report *ret);
 
 /* Wakes the keeper, so that it shortens the addresses' lifetimes. Call when the deadline moves earlier. */
 void ip_keeper_wake(struct ip_keeper *keeper);

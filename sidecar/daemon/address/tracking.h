@@ -11,11 +11,12 @@
 #include "controller/systemd/track.h"
 #include "daemon/context.h"
 #include "util/problem.h"
+#include "util/work.h"
 
 struct tracking {
     struct context *ctx;
 
-    int fds[2]; /* a socket pair: our end, and the thread's */
+    struct work *work;
     struct track_report report;
     uint64_t since_ns;      /* since when a unit is not up; 0: all are up */
     bool unchecked;         /* no report has come yet */

@@ -5,7 +5,6 @@
 
 #include "util/fsio.h"
 #include "util/log.h"
-#include "util/thread.h"
 #include "util/wordlist.h"
 
 #define RECORD(c) FSIO_PATH((c)->state_dir, "used-ips")
@@ -20,29 +19,29 @@ static void save(const struct config *c, const char *list)
                     strerror(-r));
 }
 
-static void *save_thread(void *userdata)
+/* The thread saves a copy of all. */
+static void run_save(struct work *, void *task)
 {
-    struct used_ips *u = userdata;
-    char list[sizeof u->list];
+    const struct used_ips *u = task;
 
-    pthread_mutex_lock(&u->lock);
-    while (u->changed) {
-        u->changed = false;
-        strcpy(list, u->list);
-        pthread_mutex_unlock(&u->lock);
-        save(u->config, list);
-        pthread_mutex_lock(&u->lock);
-    }
-    u->saving = false;
-    pthread_mutex_unlock(&u->lock);
-    return NULL;
+    save(u->config, u->list);
 }
 
-void used_ips_load(struct used_ips *u, const struct config *c, bool refused)
+static void save_if_due(void *userdata, void *)
+{
+    struct used_ips *u = userdata;
+    const struct work_spec spec = {
+        .run = run_save, .task = u, .task_size = sizeof *u, .on_end = save_if_due, .userdata = u};
+
+    if (u->is_save_due && work_start(&u->save, u->loop, &spec) == 0)
+        u->is_save_due = false;
+}
+
+void used_ips_load(struct used_ips *u, struct loop *loop, const struct config *c, bool refused)
 {
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
 
-    *u = (struct used_ips){.config = c, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *u = (struct used_ips){.config = c, .loop = loop};
     int r = fsio_read(RECORD(c), u->list, sizeof u->list, NULL);
 
     if (r < 0)
@@ -63,10 +62,8 @@ bool used_ips_set(struct used_ips *u, const char *list)
 {
     if (strcmp(u->list, list) == 0)
         return false;
-    pthread_mutex_lock(&u->lock);
     strcpy(u->list, list);
-    u->changed = true;
-    u->saving = u->saving || thread_start_detached(save_thread, u, THREAD_DEFAULT_STACK) == 0;
-    pthread_mutex_unlock(&u->lock);
+    u->is_save_due = true;
+    save_if_due(u, NULL);
     return true;
 }

@@ -1,6 +1,5 @@
 #include "daemon/controller/copy_watch.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,7 +13,6 @@
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
-#include "util/thread.h"
 
 #define STACK_SIZE     ((size_t)256 * 1024)
 #define TICKS_PER_PASS 3
@@ -92,16 +90,14 @@ static bool is_acknowledged(const struct copy_watch *w, const struct copy *c)
  * copies_search() needs the newest pid, to examine only recent processes. This thread was just created, so
  * its id serves as that pid.
  */
-static void *search_thread(void *userdata)
+static void run_search(struct work *, void *task)
 {
-    struct copy_watch *w = userdata;
+    struct copy_watch *w = task;
 
     w->lacks_pid_directory = !pid_directory_provide(w->scripts, w->search.state_dir, false);
     while (w->to_store.count > 0)
         copies_acknowledge(w->search.state_dir, w->to_store.list[--w->to_store.count]);
     w->error = copies_search(&w->search, gettid());
-    w->busy = false;
-    return NULL;
 }
 
 static bool is_wanted(const struct copy_watch *w)
@@ -112,22 +108,6 @@ static bool is_wanted(const struct copy_watch *w)
 static bool may_be_untracked(const struct copy_watch *w)
 {
     return w->adopts || (config_has_own_fence(w->ctx->config) && w->ctx->lease->role != LEASE_FOLLOWER);
-}
-
-static void start_pass(struct copy_watch *w)
-{
-    w->ticks = 0;
-    w->search.may_be_untracked = may_be_untracked(w);
-    w->to_store = w->acknowledged;
-    w->acknowledged.count = 0;
-    w->has_result = true;
-    w->busy = true;
-    int r = thread_start_detached(search_thread, w, STACK_SIZE);
-
-    if (r < 0) {
-        w->error = r;
-        w->busy = false;
-    }
 }
 
 static void report_copies(struct copy_watch *w)
@@ -155,11 +135,10 @@ static void report_copies(struct copy_watch *w)
                       advise(COPIES_REMEDY));
 }
 
-static void take_result(struct copy_watch *w)
+static void take_result(void *userdata, void *)
 {
-    if (!w->has_result)
-        return;
-    w->has_result = false;
+    struct copy_watch *w = userdata;
+
     /* Drop the result if our role changed during the search: it may list our own new daemon as a copy. */
     if (may_be_untracked(w) && !w->search.may_be_untracked) {
         w->search.found = w->reported;
@@ -180,29 +159,44 @@ static void take_result(struct copy_watch *w)
         condition_clear(w->ctx, CONDITION_COPY_SEARCH);
 }
 
+static void start_pass(struct copy_watch *w)
+{
+    const struct work_spec spec = {.run = run_search,
+                                   .task = w,
+                                   .stack_size = STACK_SIZE,
+                                   .on_end = take_result,
+                                   .userdata = w,
+                                   .is_lazy = true};
+
+    w->ticks = 0;
+    w->search.may_be_untracked = may_be_untracked(w);
+    w->to_store = w->acknowledged;
+    w->acknowledged.count = 0;
+    int r = work_start(&w->work, w->ctx->loop, &spec);
+
+    if (r < 0) {
+        w->error = r;
+        take_result(w, w);
+    }
+}
+
 void copy_watch_tick(struct copy_watch *w)
 {
     if (!is_wanted(w))
         return;
     w->adopts = w->adopts && w->ctx->lease->role != LEASE_FOLLOWER && !starts_promote_ran(w->uses.starts);
     w->ticks++;
-    if (w->busy) {
-        if (w->ticks == HANG_TICKS)
-            condition_set(w->ctx, CONDITION_COPY_SEARCH, "the search hangs",
-                          "look for a process, a mount or a name service that hangs on that host");
-        return;
-    }
-    take_result(w);
-    if (w->ticks >= TICKS_PER_PASS)
+    if (w->work && w->ticks == HANG_TICKS)
+        condition_set(w->ctx, CONDITION_COPY_SEARCH, "the search hangs",
+                      "look for a process, a mount or a name service that hangs on that host");
+    if (!w->work && w->ticks >= TICKS_PER_PASS)
         start_pass(w);
 }
 
 void copy_watch_search_now(struct copy_watch *w)
 {
-    if (is_wanted(w) && !w->busy) {
-        take_result(w);
+    if (is_wanted(w) && !w->work)
         start_pass(w);
-    }
 }
 
 void copy_watch_note_alarm(struct copy_watch *w, const char *text)

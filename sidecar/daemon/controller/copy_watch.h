@@ -7,10 +7,9 @@
  *
  * All functions run in the event loop's thread. Each search has a thread of its own.
  */
-#include <stdatomic.h>
-
 #include "controller/copies.h"
 #include "daemon/context.h"
+#include "util/work.h"
 
 struct copy_origins {
     size_t count;
@@ -35,17 +34,16 @@ struct copy_watch {
         const struct starts *starts;
     } uses;
 
-    /* The thread owns these while `busy` is set. */
+    /* The thread owns these while `work` runs. */
     struct copy_search search;
     const struct hook_scripts *scripts;
     struct copy_origins to_store;
     int error;
     bool lacks_pid_directory;
-    atomic_bool busy;
 
+    struct work *work;
     unsigned ticks; /* seconds since the last search began */
     bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
-    bool has_result;
     pid_t alarmed_pid;
     struct copies reported;
     struct copy_suspect suspects[COPIES_MAX];
@@ -58,7 +56,7 @@ struct copy_watch {
  */
 void copy_watch_init(struct copy_watch *watch, bool adopts);
 
-/* Reports the last search's result, and starts the next search when it is due. Call it once a second. */
+/* Starts the next search when it is due. Call it once a second. */
 void copy_watch_tick(struct copy_watch *watch);
 
 /*

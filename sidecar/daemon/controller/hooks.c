@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/command.h"
 #include "controller/proc/user.h"
 #include "controller/unit.h"
 #include "daemon/address/floating_ips.h"
@@ -401,13 +402,11 @@ void hooks_start(struct hooks *h, const struct lease_command *c)
     hooks_continue(h);
 }
 
-static void on_quick_check(void *userdata)
+static void on_quick_check(void *userdata, uint32_t id, enum hook_outcome outcome)
 {
     struct hooks *h = userdata;
-    enum hook_outcome outcome;
-    uint32_t id;
 
-    if (!quick_check_take(&h->quick_check, &id, &outcome) || !h->quick_check_running || id != h->id)
+    if (!h->quick_check_running || id != h->id)
         return; /* too late: the check was cancelled */
     h->quick_check_running = false;
     h->id = 0;
@@ -464,11 +463,9 @@ void hooks_reload(struct hooks *h)
     page_set_extra_hooks(guardian_page(h->uses.guardian), h->ctx->config->extra_hooks);
 }
 
-int hooks_init(struct hooks *h)
+void hooks_init(struct hooks *h)
 {
-    int r = quick_check_init(&h->quick_check, h->ctx->config);
-
+    quick_check_init(&h->quick_check, h->ctx->loop, h->ctx->config, on_quick_check, h);
     h->end_fd = h->out_fd = -1;
     hooks_reload(h);
-    return r < 0 ? r : loop_watch(h->ctx->loop, h->quick_check.fd, on_quick_check, h);
 }

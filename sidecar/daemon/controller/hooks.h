@@ -51,7 +51,7 @@ struct hooks {
     unsigned follower_checks;
 };
 
-int hooks_init(struct hooks *hooks); /* 0 or -errno */
+void hooks_init(struct hooks *hooks);
 void hooks_reload(struct hooks *hooks);
 void hooks_start(struct hooks *hooks, const struct lease_command *command);
 void hooks_kill(struct hooks *hooks, uint32_t id);

@@ -1,7 +1,6 @@
 #include "daemon/controller/packages.h"
 
 #include <inttypes.h>
-#include <sys/socket.h>
 
 #include "controller/proc/pidref.h"
 #include "controller/process.h"
@@ -15,7 +14,6 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/log.h"
-#include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
 #include "util/run_dir.h"
@@ -24,32 +22,22 @@
 
 /* ---------------------------------------------------------------- the wait */
 
-/* Owned by the thread. */
-struct wait_task {
-    int fd;
-    const char *units; /* the option controller_unit; no reload changes it */
-};
-
-static void *wait_thread(void *userdata)
+/* No reload changes the option controller_unit. */
+static void run_wait(struct work *work, void *units)
 {
-    _cleanup_(freep) struct wait_task *t = userdata;
-
-    package_await_start(t->units, t->fd);
-    close(t->fd);
-    return NULL;
+    package_await_start(units, work_cancel_fd(work));
 }
 
 void packages_end_wait(struct packages *p)
 {
     if (p->waits_since_ns == 0)
         return;
-    loop_unwatch(p->ctx->loop, p->wait_fd);
-    close(p->wait_fd);
+    work_cancel(&p->wait);
     p->waits_since_ns = 0;
     package_stop_unset(p->ctx->config->run_dir, PACKAGE_AWAITED);
 }
 
-static void on_wait_end(void *userdata)
+static void on_wait_end(void *userdata, void *)
 {
     struct packages *p = userdata;
 
@@ -67,24 +55,20 @@ static void on_wait_end(void *userdata)
  */
 void packages_begin_wait(struct packages *p)
 {
-    struct wait_task *t = p->waits_since_ns == 0 ? malloc(sizeof *t) : NULL;
-    int fds[2];
+    const struct work_spec spec = {.run = run_wait,
+                                   .task = (char *)p->ctx->config->controller_unit,
+                                   .stack_size = STACK_SIZE,
+                                   .has_cancel_fd = true,
+                                   .on_end = on_wait_end,
+                                   .userdata = p};
 
-    if (!t || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0) {
-        free(t);
+    if (p->waits_since_ns != 0)
         return;
-    }
-    *t = (struct wait_task){fds[1], p->ctx->config->controller_unit};
-    p->wait_fd = fds[0];
     p->waits_since_ns = clocks_boot_ns();
     p->restarts = true;
     package_stop_set(p->ctx->config->run_dir, PACKAGE_AWAITED);
-    if (loop_watch(p->ctx->loop, fds[0], on_wait_end, p) < 0 ||
-        thread_start_detached(wait_thread, t, STACK_SIZE) < 0) {
+    if (work_start(&p->wait, p->ctx->loop, &spec) < 0)
         packages_end_wait(p);
-        close(fds[1]);
-        free(t);
-    }
 }
 
 /*
@@ -114,6 +98,13 @@ bool packages_wait_is_overdue(const struct packages *p)
 }
 
 /* ---------------------------------------------------------------- in the poller's thread */
+
+struct package_report {
+    uint64_t fingerprint; /* of the package database that has this version */
+    char version[ROWS_WORD_MAX + 1];
+    char old_program[DETAIL_TEXT_SIZE];
+    uint64_t epoch; /* in which the old program runs */
+};
 
 /*
  * Was the executable of @process deleted, and is a new file at its path? The second test excludes a program
@@ -145,19 +136,19 @@ static bool find_old_program(const char *run_dir, char ret[PATH_MAX])
 }
 
 /* Reads the version of the first unit that belongs to a package, if the package database has changed. */
-static void read_version_if_changed(struct packages *p, const char *units)
+static void read_version_if_changed(struct package_report *p, const char *units)
 {
     uint64_t fingerprint = units[0] ? package_fingerprint_database() : 0;
 
-    if (fingerprint == p->polled_fingerprint || package_manager_runs())
+    if (fingerprint == p->fingerprint || package_manager_runs())
         return;
     WORDLIST_FOREACH (unit, units) {
-        if (!package_read_version(unit.word, p->polled_version, sizeof p->polled_version))
+        if (!package_read_version(unit.word, p->version, sizeof p->version))
             return;
-        if (p->polled_version[0])
+        if (p->version[0])
             break;
     }
-    p->polled_fingerprint = fingerprint;
+    p->fingerprint = fingerprint;
 }
 
 /*
@@ -165,33 +156,34 @@ static void read_version_if_changed(struct packages *p, const char *units)
  * reported only after the package manager has ended, because many packages restart their service at the very
  * end.
  */
-static void poll_package(void *userdata, struct poller_result *ret)
+static void poll_package(struct work *work, void *task)
 {
-    struct packages *p = userdata;
+    const struct packages *p = task;
     const struct config *c = p->ctx->config;
+    struct package_report report = {};
     char program[PATH_MAX];
 
-    read_version_if_changed(p, c->controller_unit);
-    ret->tag = guardian_epoch(p->uses.guardian);
-    ret->ok = !find_old_program(c->run_dir, program) || package_manager_runs();
-    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", p->polled_version, DETAIL_TEXT_SIZE,
-             ret->ok ? "" : program);
+    do {
+        read_version_if_changed(&report, c->controller_unit);
+        report.epoch = guardian_epoch(p->uses.guardian);
+        bool is_old = find_old_program(c->run_dir, program) && !package_manager_runs();
+
+        utf8_copy(report.old_program, sizeof report.old_program, is_old ? program : "");
+        work_report(work, &report);
+    } while (pollers_pause(work, c));
 }
 
 /* ---------------------------------------------------------------- the poller's results */
 
-static void on_poll(void *userdata)
+static void on_poll(void *userdata, const void *report)
 {
     struct packages *p = userdata;
-    struct poller_result result;
-    char *program = result.text;
+    const struct package_report *r = report;
     bool was_old = packages_old_program(p)[0];
 
-    if (!poller_take_result(p->poller, &result))
-        return;
-    utf8_copy(p->version, sizeof p->version, strsep(&program, "\n"));
-    utf8_copy(p->old_program, sizeof p->old_program, program);
-    p->old_program_epoch = result.tag;
+    utf8_copy(p->version, sizeof p->version, r->version);
+    strcpy(p->old_program, r->old_program);
+    p->old_program_epoch = r->epoch;
     if (!was_old && packages_old_program(p)[0])
         log_warning("package", "The controller's program was replaced, and the old one still runs",
                     advise("Run {restart}"), "lease=%s program=%s", p->ctx->config->name,
@@ -214,11 +206,16 @@ void packages_start(struct packages *p)
 {
     if (package_stop_has(p->ctx->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
         packages_begin_wait(p);
-    pollers_start(p->ctx, "package", poll_package, on_poll, p, &p->poller);
+    pollers_start(&p->poller, p->ctx, "package",
+                  &(struct work_spec){.run = poll_package,
+                                      .task = p,
+                                      .on_report = on_poll,
+                                      .userdata = p,
+                                      .report_size = sizeof(struct package_report),
+                                      .is_lazy = true});
 }
 
 void packages_end(struct packages *p)
 {
-    if (p->poller)
-        poller_stop_and_free(p->poller, POLLERS_END_TIMEOUT_NS);
+    work_finish(&p->poller, POLLERS_END_TIMEOUT_NS);
 }

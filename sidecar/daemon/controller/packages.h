@@ -8,7 +8,7 @@
  */
 #include "daemon/context.h"
 #include "database/sql/rows.h"
-#include "util/poller.h"
+#include "util/work.h"
 
 struct packages {
     struct context *ctx;
@@ -17,18 +17,14 @@ struct packages {
     } uses;
 
     uint64_t waits_since_ns; /* when the wait for the upgrade began; 0: no wait */
-    int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
-    bool restarts;           /* from the wait's start until this member promotes, follows or is fenced */
-    bool controller_runs;    /* at the last packages_update() */
+    struct work *wait;
+    bool restarts;        /* from the wait's start until this member promotes, follows or is fenced */
+    bool controller_runs; /* at the last packages_update() */
 
-    struct poller *poller;
+    struct work *poller;
     char version[ROWS_WORD_MAX + 1];
     char old_program[DETAIL_TEXT_SIZE];
     uint64_t old_program_epoch;
-
-    /* Only the background thread that reads the installed version (`poller`) uses these. */
-    uint64_t polled_fingerprint;
-    char polled_version[ROWS_WORD_MAX + 1];
 };
 
 void packages_start(struct packages *packages);

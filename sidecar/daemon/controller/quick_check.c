@@ -1,18 +1,24 @@
 #include "daemon/controller/quick_check.h"
 
-#include <errno.h>
-#include <sys/eventfd.h>
-
+#include "controller/command.h"
+#include "controller/controller.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
 #include "controller/unit.h"
 #include "util/fsio.h"
-#include "util/thread.h"
 #include "util/run_dir.h"
 
 #define STACK_SIZE ((size_t)256 * 1024)
 
-static bool pid_file_agrees(const struct quick_check *q)
+struct check_task {
+    uint32_t id;
+    enum driver_id driver;
+    struct command command;
+    const struct hook_scripts *scripts;
+    enum hook_outcome outcome; /* the expected one, until the thread finds another */
+};
+
+static bool pid_file_agrees(const struct check_task *q)
 {
     const struct pid_file f =
         pid_file_probe(q->scripts->pid_file, q->scripts->run_as, q->command.run_dir, "");
@@ -24,7 +30,7 @@ static bool pid_file_agrees(const struct quick_check *q)
     return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, RUN_COPY_RECORD));
 }
 
-static bool is_as_expected(const struct quick_check *q)
+static bool is_as_expected(const struct check_task *q)
 {
     const struct command *c = &q->command;
 
@@ -46,46 +52,50 @@ static bool is_as_expected(const struct quick_check *q)
     return false;
 }
 
-static void *check_thread(void *userdata)
+static void run_check(struct work *, void *task)
 {
-    struct quick_check *q = userdata;
+    struct check_task *t = task;
 
-    if (!is_as_expected(q))
-        q->outcome = HOOK_NOT_RUN;
-    eventfd_write(q->fd, 1);
-    return NULL;
+    if (!is_as_expected(t))
+        t->outcome = HOOK_NOT_RUN;
 }
 
-int quick_check_init(struct quick_check *q, const struct config *c)
+static void on_end(void *userdata, void *task)
+{
+    const struct quick_check *q = userdata;
+    const struct check_task *t = task;
+
+    q->on_outcome(q->userdata, t->id, t->outcome);
+}
+
+void quick_check_init(struct quick_check *q, struct loop *loop, const struct config *c,
+                      typeof(q->on_outcome) on_outcome, void *userdata)
 {
     *q = (struct quick_check){
-        .scripts = &c->scripts,
-        .driver = config_has_own_check(c) ? DRIVER_HOOKS : driver_of_hook(c->check, config_libexec_dir(c)),
-        .command = {.run_dir = c->run_dir, .state_dir = c->state_dir, .lease = c->name, .member = c->member}};
-    q->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    return q->fd < 0 ? -errno : 0;
+        .on_outcome = on_outcome,
+        .userdata = userdata,
+        .loop = loop,
+        .config = c,
+        .driver = config_has_own_check(c) ? DRIVER_HOOKS : driver_of_hook(c->check, config_libexec_dir(c))};
 }
 
 bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome expected, bool scan_rogue)
 {
-    if (q->busy || q->driver == DRIVER_HOOKS)
-        return false;
-    q->id = id;
-    q->outcome = expected;
+    const struct config *c = q->config;
+    struct check_task t = {
+        .id = id,
+        .driver = q->driver,
+        .command = {.run_dir = c->run_dir, .state_dir = c->state_dir, .lease = c->name, .member = c->member},
+        .scripts = &c->scripts,
+        .outcome = expected};
+    const struct work_spec spec = {.run = run_check,
+                                   .task = &t,
+                                   .task_size = sizeof t,
+                                   .stack_size = STACK_SIZE,
+                                   .on_end = on_end,
+                                   .userdata = q};
+
     /* Search for a controller that we did not start. For a user's scripts, copy_watch.c does that. */
-    q->command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS;
-    q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
-    return q->busy;
-}
-
-bool quick_check_take(struct quick_check *q, uint32_t *ret_id, enum hook_outcome *ret_outcome)
-{
-    eventfd_t count;
-
-    if (eventfd_read(q->fd, &count) < 0)
-        return false;
-    *ret_id = q->id;
-    *ret_outcome = q->outcome;
-    q->busy = false;
-    return true;
+    t.command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS;
+    return q->driver != DRIVER_HOOKS && work_start(&q->work, q->loop, &spec) == 0;
 }

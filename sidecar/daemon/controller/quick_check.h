@@ -7,35 +7,24 @@
  *
  * All functions run in the event loop's thread, and none blocks.
  */
-#include <stdint.h>
-
 #include "config/config.h"
-#include "controller/command.h"
-#include "controller/controller.h"
 #include "controller/hook/hook.h"
+#include "util/work.h"
 
 struct quick_check {
-    int fd;
-    bool busy; /* true until quick_check_take(); no other quick check starts meanwhile */
-    uint32_t id;
+    /* Gets the outcome of the check @id. HOOK_NOT_RUN: the check hook must run. */
+    void (*on_outcome)(void *userdata, uint32_t id, enum hook_outcome outcome);
+    void *userdata;
+    struct loop *loop;
+    const struct config *config;
     enum driver_id driver; /* which shipped check hook it replaces; DRIVER_HOOKS: none */
-    struct command command;
-    const struct hook_scripts *scripts;
-    enum hook_outcome outcome; /* owned by the thread until fd is readable */
+    struct work *work;     /* no other quick check starts while it runs */
 };
 
-/* 0 or -errno. @config must stay valid for ever. */
-int quick_check_init(struct quick_check *quick_check, const struct config *config);
+/* @config must stay valid for ever. */
+void quick_check_init(struct quick_check *quick_check, struct loop *loop, const struct config *config,
+                      typeof(quick_check->on_outcome) on_outcome, void *userdata);
 
-/*
- * Starts a quick check; quick_check.fd becomes readable when it ends. @expected is HOOK_OK (the controller
- * runs) or HOOK_STOPPED. False: run the hook instead.
- */
+/* @expected is HOOK_OK (the controller runs) or HOOK_STOPPED. False: run the hook instead. */
 bool quick_check_start(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
                        bool scan_rogue);
-
-/*
- * Takes the check's answer. Returns false if no answer is waiting. If @ret_outcome is HOOK_NOT_RUN, the
- * caller must run the check hook for the check @ret_id.
- */
-bool quick_check_take(struct quick_check *quick_check, uint32_t *ret_id, enum hook_outcome *ret_outcome);

@@ -115,15 +115,15 @@ void starts_record_timeout(struct starts *s, const struct hook_run *overdue)
 
 static const char *find_cause(const struct starts *s, enum lease_reason reason)
 {
-    const struct poller_result *health = monitors_last_health(s->uses.monitors);
+    const struct health_answer *health = monitors_last_health(s->uses.monitors);
     const char *files = sync_child_status(s->uses.sync)->problem.text;
 
     if (reason == LEASE_REASON_SYNC && files[0])
         return files;
     if (reason != LEASE_REASON_UNHEALTHY)
         return reason_explain(reason);
-    return health->tag == s->last.epoch && !health->ok ? "health_url did not report a healthy controller"
-                                                       : "the controller did not pass its check";
+    return health->epoch == s->last.epoch && !health->ok ? "health_url did not report a healthy controller"
+                                                         : "the controller did not pass its check";
 }
 
 /* Says where to find the sidecar's log, which has the hooks' output. systemd sets INVOCATION_ID. */

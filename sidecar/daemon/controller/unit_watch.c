@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "controller/controller.h"
 #include "controller/systemd/package_stop.h"
@@ -16,22 +15,19 @@
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/log.h"
-#include "util/thread.h"
 
 #define STACK_SIZE       ((size_t)512 * 1024)
-#define REPORT_REPEAT_MS 1000
+#define REPORT_REPEAT_NS NS_PER_S
+#define BACKLOG          (2 * UNIT_SET_MAX) /* each timer has its own report */
 /*
  * systemd may unload a stopped unit that no client refers to. So the thread keeps its D-Bus connection this
  * long after it stops watching, until the thread in packages.c refers to the units.
  */
 #define KEEP_LOADED_MS 5000
 
-/* Owned by the thread. */
 struct watch_task {
-    int fd;
     uint64_t epoch;
-    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX], lease[LEASE_NAME_MAX + 1];
-    struct health health;
+    const struct config *config; /* the thread reads no option that a reload changes */
 };
 
 struct watch_report {
@@ -45,39 +41,44 @@ static void report_timer(const struct watch_spec *spec, const struct timer_run *
 {
     struct watch_report m = {.result = WATCH_CANCELLED, .timer = *run};
 
-    send(spec->cancel_fd, &m, sizeof m, MSG_NOSIGNAL);
+    work_report(spec->userdata, &m);
 }
 
 static void report_stopping(const struct watch_spec *spec, bool stopping)
 {
     struct watch_report m = {.result = WATCH_CANCELLED, .stopping = stopping};
 
-    send(spec->cancel_fd, &m, sizeof m, MSG_NOSIGNAL);
+    work_report(spec->userdata, &m);
 }
 
-static void *watch_thread(void *userdata)
+/* Runs until this member stops leading, unless there is nothing to watch. */
+static void run_watch(struct work *work, void *task)
 {
-    _cleanup_(freep) struct watch_task *t = userdata;
-    _cleanup_(closep) int fd = t->fd;
-    struct pollfd closed = {.fd = fd, .events = POLLIN};
+    const struct watch_task *t = task;
+    const struct config *c = t->config;
     _cleanup_(job_watch_close) struct job_watch references = {};
-    const struct watch_spec spec = {t->unit_names,   t->run_dir,  t->lease,    fd,
-                                    report_stopping, &references, report_timer};
+    const struct watch_spec spec = {.names = c->controller_unit,
+                                    .run_dir = c->run_dir,
+                                    .lease = c->name,
+                                    .cancel_fd = work_cancel_fd(work),
+                                    .on_stopping = report_stopping,
+                                    .ret_references = &references,
+                                    .on_timer = report_timer,
+                                    .userdata = work};
+    struct health health = {};
     enum watch_result result;
 
-    /* The loop closes the socket when this member stops leading. */
-    while ((result = watch_units(&spec, &t->health)) != WATCH_CANCELLED && poll(&closed, 1, 0) == 0) {
-        struct watch_report m = {.result = result, .stopped_cleanly = t->health.stopped_cleanly};
+    while ((result = watch_units(&spec, &health)) != WATCH_CANCELLED && !work_is_cancelled(work)) {
+        struct watch_report m = {.result = result, .stopped_cleanly = health.stopped_cleanly};
 
-        strcpy(m.text, t->health.text);
+        strcpy(m.text, health.text);
         if (result == WATCH_DEAD)
-            controller_record_exit(t->run_dir, t->epoch, m.text);
-        send(fd, &m, sizeof m, MSG_NOSIGNAL);
-        poll(&closed, 1, REPORT_REPEAT_MS);
+            controller_record_exit(c->run_dir, t->epoch, m.text);
+        work_report(work, &m);
+        work_sleep(work, REPORT_REPEAT_NS);
     }
     if (references.bus)
         poll(NULL, 0, KEEP_LOADED_MS);
-    return NULL;
 }
 
 static const char *describe_stop(enum watch_result result)
@@ -125,83 +126,55 @@ void unit_watch_explain_failed_start(struct unit_watch *w)
     apply_requested_stop(w, WATCH_STOPPED, "it was stopped during its start");
 }
 
-static void on_watch_report(void *userdata)
+static void on_watch_report(void *userdata, const void *report)
 {
     struct unit_watch *w = userdata;
-    struct watch_report m;
-    ssize_t size = read(w->fd, &m, sizeof m);
+    const struct watch_report *m = report;
 
-    if (size == 0) /* there is nothing to watch */
-        loop_unwatch(w->ctx->loop, w->fd);
-    if (size != (ssize_t)sizeof m)
-        return;
-    if (m.timer.name[0]) {
-        timers_observe(w->uses.timers, &m.timer);
+    if (m->timer.name[0]) {
+        timers_observe(w->uses.timers, &m->timer);
         return;
     }
-    w->stopping = m.stopping;
-    if (m.result == WATCH_CANCELLED)
+    w->stopping = m->stopping;
+    if (m->result == WATCH_CANCELLED)
         return;
-    if (m.result != WATCH_DEAD) {
-        apply_requested_stop(w, m.result, m.text);
+    if (m->result != WATCH_DEAD) {
+        apply_requested_stop(w, m->result, m->text);
         return;
     }
     if (!w->death_logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
-                    m.stopped_cleanly ? advise(HEALTH_RESTART_HINT)
-                                      : "journalctl -u with the unit's name says why",
-                    "lease=%s epoch=%" PRIu64 " why=%s", w->ctx->config->name, w->epoch, LOG_QUOTE(m.text));
+                    m->stopped_cleanly ? advise(HEALTH_RESTART_HINT)
+                                       : "journalctl -u with the unit's name says why",
+                    "lease=%s epoch=%" PRIu64 " why=%s", w->ctx->config->name, w->epoch, LOG_QUOTE(m->text));
     w->death_logged = true;
     event_queue_push(&w->ctx->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                                             .ended = {.parts_left = true, .dead = true}});
 }
 
-static void stop_thread(struct unit_watch *w)
-{
-    loop_unwatch(w->ctx->loop, w->fd);
-    close(w->fd);
-    w->epoch = 0;
-    w->death_logged = w->stopping = false;
-}
-
 /*
- * Starts the thread that watches the units. If this fails, the next unit_watch_update() tries again.
- * Meanwhile the periodic check still notices a dead controller.
+ * If the thread cannot start, the next call tries again. Meanwhile the periodic check still notices a dead
+ * controller.
  */
-static void start_thread(struct unit_watch *w, uint64_t epoch)
-{
-    struct watch_task *t = calloc(1, sizeof *t);
-    int fds[2];
-
-    if (!t || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) < 0) {
-        free(t);
-        return;
-    }
-    w->epoch = epoch;
-    w->fd = fds[0];
-    t->fd = fds[1];
-    t->epoch = epoch;
-    strcpy(t->unit_names, w->ctx->config->controller_unit);
-    strcpy(t->run_dir, w->ctx->config->run_dir);
-    strcpy(t->lease, w->ctx->config->name);
-    if (loop_watch(w->ctx->loop, fds[0], on_watch_report, w) < 0 ||
-        thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
-        stop_thread(w);
-        close(fds[1]);
-        free(t);
-    }
-}
-
 void unit_watch_update(struct unit_watch *w)
 {
-    uint64_t epoch = w->ctx->lease->role == LEASE_LEADER && w->ctx->config->controller_unit[0]
-                         ? w->ctx->lease->own.epoch
-                         : 0;
+    struct watch_task t = {.epoch = w->ctx->lease->role == LEASE_LEADER && w->ctx->config->controller_unit[0]
+                                        ? w->ctx->lease->own.epoch
+                                        : 0,
+                           .config = w->ctx->config};
+    const struct work_spec spec = {.run = run_watch,
+                                   .task = &t,
+                                   .task_size = sizeof t,
+                                   .stack_size = STACK_SIZE,
+                                   .has_cancel_fd = true,
+                                   .on_report = on_watch_report,
+                                   .userdata = w,
+                                   .report_size = sizeof(struct watch_report),
+                                   .backlog = BACKLOG};
 
-    if (epoch == w->epoch)
+    if (t.epoch == w->epoch)
         return;
-    if (w->epoch != 0)
-        stop_thread(w);
-    if (epoch != 0)
-        start_thread(w, epoch);
+    work_cancel(&w->work);
+    w->death_logged = w->stopping = false;
+    w->epoch = t.epoch != 0 && work_start(&w->work, w->ctx->loop, &spec) == 0 ? t.epoch : 0;
 }

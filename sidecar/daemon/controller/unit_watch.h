@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "daemon/context.h"
+#include "util/work.h"
 
 struct unit_watch {
     struct context *ctx;
@@ -17,8 +18,8 @@ struct unit_watch {
         struct timers *timers;
     } uses;
 
-    uint64_t epoch; /* 0: no thread runs */
-    int fd;         /* a socket to the thread, which ends when we close it */
+    uint64_t epoch; /* that is watched; 0: none */
+    struct work *work;
     bool death_logged;
     bool stopping; /* systemd is stopping one of the units on request */
 };

@@ -138,24 +138,31 @@ void fitness_update_watchdog(struct fitness *f)
 
 /* ---------------------------------------------------------------- precheck */
 
+struct precheck_result {
+    bool ok;
+    char text[1024]; /* the reason for a failure */
+    uint64_t took_ns;
+};
+
 static void keep_first_line(void *userdata, const char *line)
 {
-    struct poller_result *result = userdata;
+    struct precheck_result *result = userdata;
 
     if (result->text[0] == '\0')
         snprintf(result->text, sizeof result->text, "%s", line);
 }
 
 /* Runs the precheck hook, in a background thread. It needs no lock: it reads only constant data. */
-static void run_precheck(void *userdata, struct poller_result *ret)
+static void run_precheck(const struct fitness *f, struct precheck_result *ret)
 {
-    const struct fitness *f = userdata;
+    uint64_t started_ns = clocks_boot_ns();
     const struct config *c = f->ctx->config;
     struct hook_facts facts = hook_setup_facts(f->ctx);
     struct hook_spec spec = hook_setup_spec(f->ctx, HOOK_PRECHECK, c->precheck, f->ctx->cgroups.precheck,
                                             c->timing.check_budget_ns);
     enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
 
+    ret->took_ns = clocks_boot_ns() - started_ns;
     ret->ok = outcome == HOOK_OK;
     if (outcome == HOOK_TIMED_OUT)
         snprintf(ret->text, sizeof ret->text, "no answer within check_budget");
@@ -165,49 +172,64 @@ static void run_precheck(void *userdata, struct poller_result *ret)
         snprintf(ret->text, sizeof ret->text, "it failed and said nothing");
 }
 
-static void on_precheck(void *userdata)
+static void poll_precheck(struct work *work, void *task)
+{
+    const struct fitness *f = task;
+
+    do {
+        struct precheck_result result = {};
+
+        run_precheck(f, &result);
+        work_report(work, &result);
+    } while (pollers_pause(work, f->ctx->config));
+}
+
+static void on_precheck(void *userdata, const void *report)
 {
     struct fitness *f = userdata;
-    struct poller_result result;
+    const struct precheck_result *result = report;
 
-    if (!poller_take_result(f->precheck, &result))
-        return;
-    counters_add_hook_run(&f->ctx->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
-    condition_set_if(f->ctx, !result.ok, CONDITION_PRECHECK, result.text);
+    counters_add_hook_run(&f->ctx->counters, COUNTERS_PRECHECK, !result->ok, result->took_ns);
+    condition_set_if(f->ctx, !result->ok, CONDITION_PRECHECK, result->text);
     condition_clear(f->ctx, CONDITION_PRECHECK_UNCHECKED);
 }
 
 /* ---------------------------------------------------------------- start check */
 
-/* Runs the start check, in a background thread. Also lists the extra hooks, and looks up our address. */
-static void run_start_check(void *userdata, struct poller_result *ret)
-{
-    struct fitness *f = userdata;
+struct start_check_result {
+    struct problem problem;
     struct member_setting extra_hooks;
+};
 
-    pthread_mutex_lock(&f->ctx->config_lock);
-    strcpy(f->start_check.extra_hooks, f->ctx->config->extra_hooks);
-    pthread_mutex_unlock(&f->ctx->config_lock);
-    extra_hooks_list(f->start_check.extra_hooks, &extra_hooks);
-    pthread_mutex_lock(&f->ctx->config_lock);
-    f->listed_extra_hooks = extra_hooks;
-    pthread_mutex_unlock(&f->ctx->config_lock);
-    own_address_find(f->uses.own_address);
-    ret->ok = !start_check_fails(&f->start_check, f->ctx->config, &ret->problem);
+/* Runs the start check, in a background thread. Also lists the extra hooks, and looks up our address. */
+static void poll_start_check(struct work *work, void *task)
+{
+    struct fitness *f = task;
+    struct start_check *check = &f->start_check;
+
+    do {
+        struct start_check_result result = {};
+
+        pthread_mutex_lock(&f->ctx->config_lock);
+        strcpy(check->extra_hooks, f->ctx->config->extra_hooks);
+        pthread_mutex_unlock(&f->ctx->config_lock);
+        extra_hooks_list(check->extra_hooks, &result.extra_hooks);
+        own_address_find(f->uses.own_address);
+        if (!start_check_fails(check, f->ctx->config, &result.problem))
+            result.problem = (struct problem){};
+        work_report(work, &result);
+    } while (pollers_pause(work, f->ctx->config));
+    start_check_deinit(check);
 }
 
-static void on_start_check(void *userdata)
+static void on_start_check(void *userdata, const void *report)
 {
     struct fitness *f = userdata;
-    struct poller_result result;
+    const struct start_check_result *result = report;
 
-    if (!poller_take_result(f->start_poller, &result))
-        return;
-    pthread_mutex_lock(&f->ctx->config_lock);
-    f->extra_hooks = f->listed_extra_hooks;
-    pthread_mutex_unlock(&f->ctx->config_lock);
+    f->extra_hooks = result->extra_hooks;
     f->start_wait_end_ns = 0;
-    condition_set_each(f->ctx, CONDITION_START_CHECK, &result.problem, result.ok ? 0 : 1);
+    condition_set_each(f->ctx, CONDITION_START_CHECK, &result->problem, 1);
     own_address_update(f->uses.own_address);
 }
 
@@ -224,15 +246,23 @@ void fitness_start(struct fitness *f)
     f->started = true;
     condition_set(f->ctx, CONDITION_NODE_UNCHECKED, "", NULL);
     condition_set_if(f->ctx, f->ctx->config->precheck[0], CONDITION_PRECHECK_UNCHECKED, "");
-    pollers_start(f->ctx, "start", run_start_check, on_start_check, f, &f->start_poller);
+    pollers_start(&f->start_poller, f->ctx, "start",
+                  &(struct work_spec){.run = poll_start_check,
+                                      .task = f,
+                                      .on_report = on_start_check,
+                                      .userdata = f,
+                                      .report_size = sizeof(struct start_check_result)});
     if (f->ctx->config->precheck[0])
-        pollers_start(f->ctx, "precheck", run_precheck, on_precheck, f, &f->precheck);
+        pollers_start(&f->precheck, f->ctx, "precheck",
+                      &(struct work_spec){.run = poll_precheck,
+                                          .task = f,
+                                          .on_report = on_precheck,
+                                          .userdata = f,
+                                          .report_size = sizeof(struct precheck_result)});
 }
 
 void fitness_end(struct fitness *f)
 {
-    if (f->start_poller && poller_stop_and_free(f->start_poller, POLLERS_END_TIMEOUT_NS))
-        start_check_deinit(&f->start_check);
-    if (f->precheck)
-        poller_stop_and_free(f->precheck, POLLERS_END_TIMEOUT_NS);
+    work_finish(&f->start_poller, POLLERS_END_TIMEOUT_NS);
+    work_finish(&f->precheck, POLLERS_END_TIMEOUT_NS);
 }

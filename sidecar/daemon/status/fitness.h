@@ -7,7 +7,7 @@
 #include "daemon/context.h"
 #include "daemon/controller/start_check.h"
 #include "database/sql/rows.h"
-#include "util/poller.h"
+#include "util/work.h"
 
 struct fitness {
     struct context *ctx;
@@ -22,14 +22,12 @@ struct fitness {
 
     bool started;
     struct lease_fitness reported; /* as last reported to the core */
-    struct poller *precheck;       /* NULL: none is configured */
+    struct work *precheck;         /* NULL: none is configured */
 
-    struct poller *start_poller;
-    struct start_check start_check; /* owned by start_poller's thread */
-    uint64_t start_wait_end_ns;     /* wait until then for the first start check; 0: the wait is over */
-
-    /* start_poller's thread writes listed_extra_hooks under config_lock; the loop copies it. */
-    struct member_setting extra_hooks, listed_extra_hooks;
+    struct work *start_poller;
+    struct start_check start_check;    /* owned by start_poller's thread */
+    uint64_t start_wait_end_ns;        /* wait until then for the first start check; 0: the wait is over */
+    struct member_setting extra_hooks; /* as that thread has listed them */
 };
 
 /* Starts the pollers. If a configured precheck cannot start, this member never leads. */

@@ -110,7 +110,7 @@ static void explain_unknown_name(const struct why_not_sources *src, struct why_n
 
 static void explain_backoff(const struct why_not_sources *src, struct why_not *w)
 {
-    const struct poller_result *health = monitors_last_health(src->uses.monitors);
+    const struct health_answer *health = monitors_last_health(src->uses.monitors);
 
     if (src->ctx->lease->reason == LEASE_REASON_STEP_DOWN ||
         src->ctx->lease->reason == LEASE_REASON_SWITCHOVER) {
@@ -119,7 +119,7 @@ static void explain_backoff(const struct why_not_sources *src, struct why_not *w
     }
     ADD_REASON(w, " That ends in %.1f s, or with a switchover to it.",
                (double)lease_backoff_left_ns(src->ctx->lease) / LEASE_NS_PER_S);
-    if (health->tag != 0 && !health->ok)
+    if (health->epoch != 0 && !health->ok)
         ADD_REASON(w, " health_url said last: %s", health->text);
 }
 

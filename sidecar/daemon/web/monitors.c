@@ -6,37 +6,31 @@
 
 #include "daemon/controller/unit_watch.h"
 #include "daemon/pollers.h"
-#include "optional/web/monitor/drift.h"
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
 
 /* ---------------------------------------------------------------- health URL */
 
 struct probe_context {
+    struct work *work;
     const struct monitors *monitors;
-    uint64_t epoch, version;
+    uint64_t epoch;
 };
 
 /* Cancels the request when its epoch is over, its options change, or the sidecar ends. */
 static bool is_probe_cancelled(void *userdata)
 {
     const struct probe_context *q = userdata;
-    const struct monitors *m = q->monitors;
 
-    return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch ||
-           atomic_load(&m->health_version) != q->version;
+    return work_is_cancelled(q->work) || atomic_load(&q->monitors->leading_epoch) != q->epoch;
 }
 
-/*
- * Requests health_url, in a background thread. Sets ret->tag to the epoch that the answer is about. While
- * this member does not lead, it sends no request, and the tag stays 0.
- */
-static void run_health_probe(void *userdata, struct poller_result *ret)
+/* Requests health_url while this member leads. */
+static void poll_health(struct work *work, void *task)
 {
-    struct monitors *m = userdata;
+    struct monitors *m = task;
     const struct config *c = m->ctx->config;
-    struct probe_context context = {
-        .monitors = m, .epoch = atomic_load(&m->leading_epoch), .version = atomic_load(&m->health_version)};
+    struct probe_context context = {.work = work, .monitors = m};
 
     pthread_mutex_lock(&m->ctx->config_lock);
     const char *pin = strdupa(c->health_pin), *text = strdupa(c->health_text);
@@ -48,41 +42,46 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
                                                 .userdata = &context};
 
     pthread_mutex_unlock(&m->ctx->config_lock);
-    if (context.epoch == 0 || !url[0])
-        return;
-    ret->ok = health_probe_run(request, pin, text, ret->text, sizeof ret->text) == HEALTH_PROBE_PASSED;
-    ret->tag = is_probe_cancelled(&context) ? 0 : context.epoch;
+    do {
+        struct health_answer answer = {.epoch = atomic_load(&m->leading_epoch)};
+
+        if (answer.epoch == 0)
+            continue;
+        context.epoch = answer.epoch;
+        answer.ok =
+            health_probe_run(request, pin, text, answer.text, sizeof answer.text) == HEALTH_PROBE_PASSED;
+        if (!is_probe_cancelled(&context))
+            work_report(work, &answer);
+    } while (pollers_pause(work, c));
 }
 
-static void on_health(void *userdata)
+static void on_health(void *userdata, const void *report)
 {
     struct monitors *m = userdata;
-    struct poller_result result;
+    const struct health_answer *answer = report;
 
-    if (!poller_take_result(m->health, &result) || result.tag == 0)
-        return;
-    if (!result.ok &&
+    if (!answer->ok &&
         unit_watch_is_stopping(m->uses.unit_watch)) /* R9: a stopping daemon may close its port early */
         return;
-    bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
-                   strcmp(result.text, m->last_health.text) != 0;
+    bool changed = answer->epoch != m->last_health.epoch || answer->ok != m->last_health.ok ||
+                   strcmp(answer->text, m->last_health.text) != 0;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,
-                            .health = {.epoch = result.tag, .healthy = result.ok}};
+                            .health = {.epoch = answer->epoch, .healthy = answer->ok}};
 
-    m->last_health = result;
-    if (result.ok)
+    m->last_health = *answer;
+    if (answer->ok)
         m->ctx->counters.healthy_answers++;
     else
         m->ctx->counters.unhealthy_answers++;
-    if (changed && result.ok)
+    if (changed && answer->ok)
         log_info("health", "health_url reports a healthy controller", NULL,
                  "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", m->ctx->config->name,
-                 m->ctx->config->member, result.tag);
+                 m->ctx->config->member, answer->epoch);
     else if (changed)
         log_warning("health", "The check of health_url failed", NULL,
                     "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", m->ctx->config->name,
-                    m->ctx->config->member, result.tag, LOG_QUOTE(result.text));
-    if (result.ok)
+                    m->ctx->config->member, answer->epoch, LOG_QUOTE(answer->text));
+    if (answer->ok)
         m->grace_until_ns = 0;
     if (clocks_boot_ns() >= m->grace_until_ns)
         event_queue_push(&m->ctx->events, &e);
@@ -106,12 +105,15 @@ void monitors_reload_health(struct monitors *m)
     struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
                                           .health = {.epoch = m->ctx->lease->own.epoch, .healthy = true}};
 
-    atomic_fetch_add(&m->health_version, 1);
-    if (m->health)
-        poller_take_result(m->health, &m->last_health);
-    else if (m->ctx->config->health_url[0])
-        pollers_start(m->ctx, "health", run_health_probe, on_health, m, &m->health);
-    m->last_health = (struct poller_result){};
+    work_cancel(&m->health);
+    m->last_health = (struct health_answer){};
+    if (m->ctx->config->health_url[0])
+        pollers_start(&m->health, m->ctx, "health",
+                      &(struct work_spec){.run = poll_health,
+                                          .task = m,
+                                          .on_report = on_health,
+                                          .userdata = m,
+                                          .report_size = sizeof m->last_health});
     if (m->ctx->lease->role != LEASE_LEADER || m->ctx->lease->startup.active)
         return;
     m->grace_until_ns = clocks_boot_ns() + m->ctx->config->start_timeout_ns;
@@ -120,64 +122,59 @@ void monitors_reload_health(struct monitors *m)
 
 enum view_health monitors_health(const struct monitors *m)
 {
-    if (!m->health || m->ctx->lease->role != LEASE_LEADER || m->last_health.tag != m->ctx->lease->own.epoch)
+    if (!m->health || m->ctx->lease->role != LEASE_LEADER || m->last_health.epoch != m->ctx->lease->own.epoch)
         return VIEW_HEALTH_UNKNOWN;
     return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 /* ---------------------------------------------------------------- files */
 
-static void renew_drift(struct monitors *m)
+/* NULL after a failure, which is logged. */
+static struct drift *make_drift(struct monitors *m)
 {
     const struct config *c = m->ctx->config;
     const char *paths[CONFIG_LIST_MAX] = {}, *patterns[CONFIG_LIST_MAX] = {};
+    struct drift *drift = NULL;
 
-    m->drift = drift_free(m->drift);
     pthread_mutex_lock(&m->ctx->config_lock);
     for (size_t i = 0; i < c->drift_paths.count; i++)
         paths[i] = c->drift_paths.text[i];
     for (size_t i = 0; i < c->ignore_lines.count; i++)
         patterns[i] = c->ignore_lines.text[i];
-    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &m->drift);
+    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &drift);
 
     for (size_t i = 0; r == 0 && i < c->sync.count; i++)
-        r = drift_skip_synced(m->drift, c->sync.text[i]);
+        r = drift_skip_synced(drift, c->sync.text[i]);
     pthread_mutex_unlock(&m->ctx->config_lock);
     if (r == 0)
-        return;
-    m->drift = drift_free(m->drift);
+        return drift;
     log_error("watch", "The controller's files are not compared", NULL, "lease=%s what=files error=\"%s\"",
               c->name, strerror(-r));
+    return drift_free(drift);
 }
 
-/*
- * Hashes the controller's files, in a background thread. ret->tag gets the version of the options, so that
- * the loop can drop a result from before a reload.
- */
-static void compute_drift_digest(void *userdata, struct poller_result *ret)
+/* Hashes the controller's files. */
+static void poll_drift(struct work *work, void *task)
+{
+    struct monitors *m = task;
+    struct drift *drift = make_drift(m);
+    char digest[DRIFT_DIGEST_MAX + 1] = DRIFT_UNREAD;
+
+    do {
+        if (drift)
+            drift_compute_digest(drift, digest);
+        work_report(work, digest);
+    } while (pollers_pause(work, m->ctx->config));
+    drift_free(drift);
+}
+
+static void on_drift_digest(void *userdata, const void *digest)
 {
     struct monitors *m = userdata;
 
-    ret->tag = atomic_load(&m->drift_options_version);
-    if (ret->tag != m->drift_version)
-        renew_drift(m);
-    m->drift_version = ret->tag;
-    if (m->drift)
-        drift_compute_digest(m->drift, ret->text);
-    else
-        strcpy(ret->text, DRIFT_UNREAD);
-}
-
-static void on_drift_digest(void *userdata)
-{
-    struct monitors *m = userdata;
-    struct poller_result result;
-
-    if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
+    if (strcmp(digest, m->digest) == 0)
         return;
-    if (strcmp(result.text, m->digest) == 0)
-        return;
-    memcpy(m->digest, result.text, sizeof m->digest);
+    strcpy(m->digest, digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
              m->ctx->config->name, m->ctx->config->member, m->digest);
     m->ctx->heartbeat_due = true; /* a member whose files differ from the leader's ranks lower */
@@ -202,11 +199,19 @@ void monitors_set_drift(struct monitors *m, const char *drift)
 
 void monitors_reload_drift(struct monitors *m)
 {
-    atomic_fetch_add(&m->drift_options_version, 1);
-    if (m->drift_poller || m->ctx->config->drift_paths.count == 0)
+    bool has_compared = m->drift;
+
+    if (!has_compared && m->ctx->config->drift_paths.count == 0)
         return;
-    strcpy(m->digest, DRIFT_UNREAD);
-    pollers_start(m->ctx, "files", compute_drift_digest, on_drift_digest, m, &m->drift_poller);
+    work_cancel(&m->drift);
+    pollers_start(&m->drift, m->ctx, "files",
+                  &(struct work_spec){.run = poll_drift,
+                                      .task = m,
+                                      .on_report = on_drift_digest,
+                                      .userdata = m,
+                                      .report_size = sizeof m->digest});
+    if (!has_compared || !m->drift)
+        strcpy(m->digest, DRIFT_UNREAD);
 }
 
 /* ---------------------------------------------------------------- start and end */
@@ -219,9 +224,6 @@ void monitors_start(struct monitors *m)
 
 void monitors_end(struct monitors *m)
 {
-    atomic_store(&m->ending, true);
-    if (m->health)
-        poller_stop_and_free(m->health, POLLERS_END_TIMEOUT_NS);
-    if (!m->drift_poller || poller_stop_and_free(m->drift_poller, POLLERS_END_TIMEOUT_NS))
-        m->drift = drift_free(m->drift); /* only once the poller's thread has ended */
+    work_finish(&m->health, POLLERS_END_TIMEOUT_NS);
+    work_finish(&m->drift, POLLERS_END_TIMEOUT_NS);
 }

@@ -3,28 +3,31 @@
 #include <stdatomic.h>
 
 #include "daemon/context.h"
+#include "optional/web/monitor/drift.h"
 #include "report/view.h"
-#include "util/loop.h"
-#include "util/poller.h"
+#include "util/work.h"
 
+struct health_answer {
+    uint64_t epoch; /* that it is about; 0: there is no answer */
+    bool ok;
+    char text[1024]; /* the reason for a failure */
+};
+
+/* A reload of a poller's options replaces that poller, so no result of the old options arrives. */
 struct monitors {
     struct context *ctx;
     struct {
         const struct unit_watch *unit_watch;
     } uses;
 
-    struct poller *health;            /* NULL: there has been no health URL */
-    struct poller_result last_health; /* the URL's last answer; its .tag is the epoch, or 0 for none */
+    struct work *health; /* NULL: there is no health URL */
+    struct health_answer last_health;
     uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
-    struct poller *drift_poller; /* NULL: no files have been compared */
-    struct drift *drift;         /* drift_poller's thread owns this and drift_version */
-    uint64_t drift_version;
-    char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
-    char drift_list[256];             /* the files that differ from the leader's; "": none */
+    _Atomic uint64_t leading_epoch; /* for that poller: the epoch while this member leads, else 0 */
 
-    _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
-    _Atomic uint64_t health_version, drift_options_version; /* count the reloads of each poller's options */
-    atomic_bool ending;                                     /* tells the pollers that the sidecar ends */
+    struct work *drift;                /* NULL: no files have been compared */
+    char digest[DRIFT_DIGEST_MAX + 1]; /* of the files, as published; "": none are compared */
+    char drift_list[256];              /* the files that differ from the leader's; "": none */
 };
 
 void monitors_start(struct monitors *monitors);
@@ -46,7 +49,7 @@ enum view_health monitors_health(const struct monitors *monitors);
 
 /* ---------------------------------------------------------------- accessors for other files */
 
-static inline const struct poller_result *monitors_last_health(const struct monitors *monitors)
+static inline const struct health_answer *monitors_last_health(const struct monitors *monitors)
 {
     return &monitors->last_health;
 }

@@ -33,6 +33,7 @@ struct name {
 };
 
 static pthread_mutex_t names_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t lookup_ended = PTHREAD_COND_INITIALIZER;
 static struct name *names;
 
 /* The connect that this thread has begun. */
@@ -114,6 +115,7 @@ static void *look_up(void *userdata)
         strcpy(name->addresses, addresses);
     name->error = error;
     name->lookup_began_ns = 0;
+    pthread_cond_broadcast(&lookup_ended);
     pthread_mutex_unlock(&names_lock);
     return NULL;
 }
@@ -157,13 +159,13 @@ static int await_addresses(struct name *name, char ret[ADDRESSES_SIZE])
     if (!name->addresses[0])
         strcpy(name->addresses, ret);
     while (name->lookup_began_ns != 0) {
-        uint64_t waited_ns = clocks_boot_ns() - name->lookup_began_ns;
+        uint64_t left_ns =
+            name->addresses[0] ? clocks_until_ns(name->lookup_began_ns + PATIENCE_NS) : THREAD_FOREVER;
+        const struct timespec until = thread_time_in(left_ns);
 
-        if (name->addresses[0] && waited_ns >= PATIENCE_NS)
+        if (left_ns == 0)
             break;
-        pthread_mutex_unlock(&names_lock);
-        clocks_sleep(NS_PER_MS / 4 + waited_ns / 16);
-        pthread_mutex_lock(&names_lock);
+        thread_wait_until(&lookup_ended, &names_lock, &until);
     }
     int error = name->error;
 

@@ -2,12 +2,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "lease/state/state.h"
-#include "util/cleanup.h"
-#include "util/thread.h"
+#include "util/work.h"
 
 #define QUEUE_SIZE 8
 /*
@@ -20,30 +17,31 @@ struct job {
     uint32_t id;
     struct state_record record;
     bool awaited;
+};
+
+struct result {
+    uint32_t id;
     int error;
 };
 
 struct saver {
-    struct thread thread;
+    struct work *work;
+    saver_fn on_saved;
+    void *userdata;
     char *dir;
     char member[LEASE_NAME_MAX + 1];
-    int fd;
-    bool busy;
-    struct job waiting[QUEUE_SIZE], done[QUEUE_SIZE];
-    unsigned waiting_count, done_count;
-    struct state_record saved; /* the last synced record; only the thread uses it */
+
+    pthread_mutex_t lock; /* for these three */
+    struct job waiting[QUEUE_SIZE];
+    unsigned waiting_count;
+    unsigned taken_count; /* jobs that run, or whose result is on its way */
+
+    /* Only the thread uses these. */
+    struct state_record saved; /* the last synced record */
     bool has_saved_record;
     unsigned unsynced_count; /* saves since the last sync */
-    uint64_t epoch_started;  /* the epoch in the file "started"; only the thread uses it */
+    uint64_t epoch_started;  /* the epoch in the file "started" */
 };
-
-static void queue_result(struct saver *s, const struct job *job)
-{
-    if (!job->awaited && job->error == 0)
-        return;
-    s->done[s->done_count++] = *job;
-    eventfd_write(s->fd, 1);
-}
 
 /*
  * Runs in the saver thread. Skips the fsync for most saves that only move the deadline and are not awaited.
@@ -66,110 +64,112 @@ static int save(struct saver *s, const struct job *job)
  * result, so that the controller's start does not wait for it. After a failure, the next awaited save tries
  * again.
  */
-static void save_started(struct saver *s, const struct job *job)
+static void save_started(struct saver *s, uint64_t epoch)
 {
-    uint64_t epoch = job->record.epoch;
-
-    if (!job->awaited || job->error != 0 || epoch == 0 || epoch == s->epoch_started)
-        return;
-    thread_unlock(&s->thread);
-    if (state_save_started(s->dir, s->member, epoch) == 0)
+    if (epoch != 0 && epoch != s->epoch_started && state_save_started(s->dir, s->member, epoch) == 0)
         s->epoch_started = epoch;
-    thread_lock(&s->thread);
 }
 
-static void saver_main(void *userdata)
+static bool take_job(struct saver *s, struct job *ret)
+{
+    pthread_mutex_lock(&s->lock);
+    bool found = s->waiting_count > 0;
+
+    if (found) {
+        *ret = s->waiting[0];
+        memmove(s->waiting, s->waiting + 1, --s->waiting_count * sizeof *ret);
+        s->taken_count++;
+    }
+    pthread_mutex_unlock(&s->lock);
+    return found;
+}
+
+static void end_job(struct saver *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->taken_count--;
+    pthread_mutex_unlock(&s->lock);
+}
+
+static void run_job(struct saver *s, struct work *work, const struct job *job)
+{
+    const struct result result = {job->id, save(s, job)};
+
+    if (job->awaited || result.error != 0)
+        work_report(work, &result);
+    else
+        end_job(s);
+    if (job->awaited && result.error == 0)
+        save_started(s, job->record.epoch);
+}
+
+static void run_saver(struct work *work, void *task)
+{
+    struct job job;
+
+    for (bool goes_on = true; goes_on;) {
+        goes_on = work_sleep(work, THREAD_FOREVER);
+        while (take_job(task, &job))
+            run_job(task, work, &job);
+    }
+}
+
+static void on_result(void *userdata, const void *report)
 {
     struct saver *s = userdata;
+    const struct result *result = report;
 
-    thread_lock(&s->thread);
-    for (;;) {
-        while (s->waiting_count == 0 && !s->thread.stopping)
-            thread_wait_for_wake(&s->thread);
-        if (s->waiting_count == 0)
-            break;
-        struct job job = s->waiting[0];
-
-        memmove(s->waiting, s->waiting + 1, --s->waiting_count * sizeof job);
-        s->busy = true;
-        thread_unlock(&s->thread);
-        job.error = save(s, &job);
-        thread_lock(&s->thread);
-        s->busy = false;
-        queue_result(s, &job);
-        save_started(s, &job);
-    }
-    thread_unlock(&s->thread);
+    end_job(s);
+    s->on_saved(s->userdata, result->id, result->error);
 }
 
-int saver_new(const char *dir, const char *member, struct saver **ret)
+int saver_new(struct loop *loop, const char *dir, const char *member, saver_fn on_saved, void *userdata,
+              struct saver **ret)
 {
-    struct saver *s = calloc(1, sizeof *s);
+    struct saver *s = malloc(sizeof *s);
+    const struct work_spec spec = {.run = run_saver,
+                                   .task = s,
+                                   .on_report = on_result,
+                                   .userdata = s,
+                                   .report_size = sizeof(struct result),
+                                   .backlog = QUEUE_SIZE};
 
     if (!s)
         return -ENOMEM;
-    s->dir = strdup(dir);
+    *s = (struct saver){
+        .on_saved = on_saved, .userdata = userdata, .dir = strdup(dir), .lock = PTHREAD_MUTEX_INITIALIZER};
     snprintf(s->member, sizeof s->member, "%s", member);
-    s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, saver_main, s, THREAD_DEFAULT_STACK);
+    int r = s->dir ? work_start(&s->work, loop, &spec) : -ENOMEM;
 
-    if (r < 0) {
-        closep(&s->fd);
-        free(s->dir);
-        free(s);
-        return r;
-    }
-    *ret = s;
-    return 0;
+    if (r < 0)
+        saver_free(s);
+    else
+        *ret = s;
+    return r;
 }
 
 struct saver *saver_free(struct saver *s)
 {
     if (!s)
         return NULL;
-    thread_stop_and_join(&s->thread, THREAD_FOREVER);
-    close(s->fd);
+    work_finish(&s->work, THREAD_FOREVER);
+    pthread_mutex_destroy(&s->lock);
     free(s->dir);
     free(s);
     return NULL;
 }
 
-int saver_fd(const struct saver *s)
-{
-    return s->fd;
-}
-
 int saver_submit(struct saver *s, uint32_t id, const struct state_record *record, bool awaited)
 {
-    struct job job = {.id = id, .record = *record, .awaited = awaited};
-    int r = 0;
-
-    thread_lock(&s->thread);
+    pthread_mutex_lock(&s->lock);
     if (s->waiting_count > 0 && !s->waiting[s->waiting_count - 1].awaited)
         s->waiting_count--; /* the new save replaces it */
-    /* Count running and finished jobs, too, so that done[] has room for every result. */
-    if (s->waiting_count + s->busy + s->done_count >= QUEUE_SIZE)
-        r = -ENOBUFS;
-    else
-        s->waiting[s->waiting_count++] = job;
-    thread_wake(&s->thread);
-    thread_unlock(&s->thread);
-    return r;
-}
+    /* Count the taken jobs, too, so that the backlog has room for every result. */
+    bool has_room = s->waiting_count + s->taken_count < QUEUE_SIZE;
 
-int saver_take_result(struct saver *s, uint32_t *ret_id, int *ret_error)
-{
-    eventfd_t count;
-    int found = 0;
-
-    thread_lock(&s->thread);
-    eventfd_read(s->fd, &count);
-    if (s->done_count > 0) {
-        *ret_id = s->done[0].id;
-        *ret_error = s->done[0].error;
-        memmove(s->done, s->done + 1, --s->done_count * sizeof s->done[0]);
-        found = 1;
-    }
-    thread_unlock(&s->thread);
-    return found;
+    if (has_room)
+        s->waiting[s->waiting_count++] = (struct job){.id = id, .record = *record, .awaited = awaited};
+    pthread_mutex_unlock(&s->lock);
+    work_wake(s->work);
+    return has_room ? 0 : -ENOBUFS;
 }

@@ -75,10 +75,12 @@ uint64_t state_load_started(const char *dir, const char *member); /* 0: not know
  * The thread that saves, so that a slow disk never blocks the loop. Saves run in order. A newer save replaces
  * a queued save that is not awaited.
  */
+struct loop;
 struct saver;
-int saver_new(const char *dir, const char *member, struct saver **ret);
-struct saver *saver_free(struct saver *saver); /* finishes what is queued */
-int saver_fd(const struct saver *saver);       /* readable: call saver_take_result() */
+/* Called in the loop for each save that was awaited, or that has failed. @error is 0 or -errno. */
+typedef void (*saver_fn)(void *userdata, uint32_t id, int error);
+
+int saver_new(struct loop *loop, const char *dir, const char *member, saver_fn on_saved, void *userdata,
+              struct saver **ret);
+struct saver *saver_free(struct saver *saver); /* finishes what is queued, without callbacks */
 int saver_submit(struct saver *saver, uint32_t id, const struct state_record *record, bool awaited);
-/* 1 and the result of one save that was awaited or that failed, or 0: no more. */
-int saver_take_result(struct saver *saver, uint32_t *ret_id, int *ret_error);

@@ -4,17 +4,45 @@
 #include <string.h>
 
 #include "fixture.h"
+#include "util/loop.h"
 
-static void assert_next_result(struct saver *saver, uint32_t id, int error)
+static struct loop *loop;
+static struct {
+    uint32_t id;
+    int error;
+} results[100];
+static size_t result_count, checked_count;
+
+static void on_saved(void *, uint32_t id, int error)
 {
-    struct pollfd event = {.fd = saver_fd(saver), .events = POLLIN};
-    uint32_t got = 0;
-    int result = 1;
+    results[result_count].id = id;
+    results[result_count++].error = error;
+}
 
-    for (int i = 0; i < 100 && !saver_take_result(saver, &got, &result); i++)
-        poll(&event, 1, 100);
-    assert_int_equal(got, id);
-    assert_int_equal(result, error);
+static struct saver *new_saver(void)
+{
+    struct saver *saver;
+
+    loop = loop_free(loop);
+    result_count = checked_count = 0;
+    assert_int_equal(loop_new(&loop), 0);
+    assert_int_equal(saver_new(loop, dir, "m1", on_saved, NULL, &saver), 0);
+    return saver;
+}
+
+static void assert_no_result(void)
+{
+    loop_run_once(loop, 0);
+    assert_int_equal(result_count, checked_count);
+}
+
+static void assert_next_result(uint32_t id, int error)
+{
+    for (int i = 0; i < 100 && result_count == checked_count; i++)
+        loop_run_once(loop, S / 10);
+    assert_true(checked_count < result_count);
+    assert_int_equal(results[checked_count].id, id);
+    assert_int_equal(results[checked_count++].error, error);
 }
 
 static uint64_t epoch_on_disk(void)
@@ -49,27 +77,25 @@ static void submit(struct saver *saver, uint32_t id, bool awaited, int result)
 static void test_saver_keeps_order_on_slow_disk(void **state)
 {
     struct saver *saver;
-    uint32_t id;
-    int error;
 
     (void)state;
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     atomic_store(&disk_slow, true);
     submit(saver, 1, true, 0);
     sem_wait(&fsync_entered); /* 1 is being synced, and stays there */
-    assert_int_equal(saver_take_result(saver, &id, &error), 0);
+    assert_no_result();
     submit(saver, 2, false, 0); /* replaced by 3, and 3 by 4 */
     submit(saver, 3, false, 0);
     submit(saver, 4, true, 0);
     submit(saver, 5, false, 0); /* behind one that is awaited: both are written */
     sem_post(&fsync_may_continue);
     sem_wait(&fsync_entered);
-    assert_next_result(saver, 1, 0);
+    assert_next_result(1, 0);
     assert_true(epoch_on_disk() == 1001);
-    assert_int_equal(saver_take_result(saver, &id, &error), 0);
+    assert_no_result();
     sem_post(&fsync_may_continue);
     sem_wait(&fsync_entered);
-    assert_next_result(saver, 4, 0);
+    assert_next_result(4, 0);
     assert_true(epoch_on_disk() == 1004);
     atomic_store(&disk_slow, false);
     sem_post(&fsync_may_continue);
@@ -86,7 +112,7 @@ static void test_saver_syncs_save_that_is_not_awaited(void **state)
 
     (void)state;
     disk_calls[0] = '\0';
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     submit(saver, 1, false, 0);
     saver_free(saver);
     assert_string_equal(disk_calls, "sync-file rename sync-dir ");
@@ -101,9 +127,9 @@ static void test_saver_does_not_sync_if_only_time_left_changes(void **state)
 
     (void)state;
     disk_calls[0] = '\0';
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
-    assert_next_result(saver, 1, 0);
+    assert_next_result(1, 0);
     assert_string_equal(disk_calls, "sync-file rename sync-dir ");
     r.remaining_ns = 20 * S;
     assert_int_equal(saver_submit(saver, 2, &r, false), 0);
@@ -122,9 +148,9 @@ static void test_saver_syncs_epochs_and_nonces(void **state)
     for (unsigned changed = 0; changed < 5; changed++) {
         struct state_record r = record_without_start(10 * S);
 
-        assert_int_equal(saver_new(dir, "m1", &saver), 0);
+        saver = new_saver();
         assert_int_equal(saver_submit(saver, 1, &r, true), 0);
-        assert_next_result(saver, 1, 0);
+        assert_next_result(1, 0);
         r.epoch_seen += changed == 0;
         r.epoch += changed == 1;
         r.nonce.bytes[0] += changed == 2;
@@ -142,11 +168,10 @@ static void test_full_saver_refuses_save(void **state)
 {
     struct state_record r = record_without_start(20 * S);
     struct saver *saver;
-    uint32_t taken = 0, id = 0;
-    int error;
+    uint32_t taken = 0;
 
     (void)state;
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     for (; taken < 100; taken++) { /* all are written, no result is read */
         r.epoch_seen = 2000 + taken;
         if (saver_submit(saver, taken + 1, &r, true) < 0)
@@ -156,10 +181,10 @@ static void test_full_saver_refuses_save(void **state)
     }
     assert_true(taken >= 4 && taken < 100);
     for (uint32_t i = 1; i <= taken; i++)
-        assert_next_result(saver, i, 0);
-    assert_int_equal(saver_take_result(saver, &id, &error), 0);
+        assert_next_result(i, 0);
+    assert_no_result();
     submit(saver, 200, true, 0);
-    assert_next_result(saver, 200, 0);
+    assert_next_result(200, 0);
     saver_free(saver);
 }
 
@@ -169,15 +194,15 @@ static void test_saver_reports_failures(void **state)
     struct saver *saver;
 
     (void)state;
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     atomic_store(&disk_failing, true);
     submit(saver, 1, true, 0);
-    assert_next_result(saver, 1, -EIO);
+    assert_next_result(1, -EIO);
     submit(saver, 2, false, 0);
-    assert_next_result(saver, 2, -EIO);
+    assert_next_result(2, -EIO);
     atomic_store(&disk_failing, false);
     submit(saver, 3, true, 0);
-    assert_next_result(saver, 3, 0);
+    assert_next_result(3, 0);
     saver_free(saver);
 }
 
@@ -188,7 +213,7 @@ static void test_saver_remembers_last_start(void **state)
     struct saver *saver;
 
     (void)state;
-    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    saver = new_saver();
     r.epoch = 77;
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
     assert_int_equal(saver_submit(saver, 2, &(struct state_record){.epoch_seen = 78}, true), 0);
