@@ -7,6 +7,7 @@
 #include "config/reader.h"
 #include "controller/systemd/unit_name.h"
 #include "database/blocking/blocking.h"
+#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
@@ -108,18 +109,17 @@ static void clear_sparsely(struct config *c)
 static int load(const char *path, config_verify_hook_fn verify, bool may_lack_controller, struct config *ret,
                 struct config_errors *errors)
 {
+    _cleanup_(config_errors_deinit) struct config_errors unwanted = {};
     struct config_reader r = {.path = path,
                               .config = ret,
                               .base = ret,
-                              .errors = errors,
+                              .errors = errors ?: &unwanted,
                               .verify_hook = verify,
                               .may_lack_controller = may_lack_controller};
 
     clear_sparsely(ret);
     snprintf(ret->file, sizeof ret->file, "%s", path);
-    errors->count = errors->nonfatal_count = errors->warning_count = 0;
-    errors->timing_invalid = false;
-    errors->comma_missing = NULL;
+    config_errors_deinit(r.errors);
     config_init(&r.file);
     if (parse(&r)) {
         const config_setting_t *root = config_root_setting(&r.file);
@@ -131,11 +131,11 @@ static int load(const char *path, config_verify_hook_fn verify, bool may_lack_co
         set_default_directories(ret);
         config_adapt_to_host(ret); /* it reads run_dir */
     } else {
-        errors->timing_invalid = true;
+        r.errors->timing_invalid = true;
     }
     config_destroy(&r.file);
     config_text_deinit(&r.text);
-    return errors->count > 0;
+    return r.errors->count > 0;
 }
 
 int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
@@ -156,14 +156,9 @@ bool config_is_for_run(const char *path)
 
     if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) /* a pipe cannot be read again */
         return false;
-    struct config *c = calloc(1, sizeof *c);
-    struct config_errors *errors = calloc(1, sizeof *errors);
-    bool is_for_run =
-        c && errors && config_load_any(path, NULL, c, errors) == 0 && config_driver(c)->starts_once;
+    _cleanup_(freep) struct config *c = calloc(1, sizeof *c);
 
-    free(errors);
-    free(c);
-    return is_for_run;
+    return c && config_load_any(path, NULL, c, NULL) == 0 && config_driver(c)->starts_once;
 }
 
 uint32_t config_listed_priority(const struct config_list *prefer, const char *member)

@@ -25,8 +25,6 @@
 #define CONFIG_LIST_MAX      64
 #define CONFIG_UNITS_MAX     64
 #define CONFIG_UNITS_SIZE    4096
-#define CONFIG_ERRORS_MAX    64
-#define CONFIG_WARNINGS_MAX  16
 #define CONFIG_OPTIONS_MAX   96
 #define CONFIG_MESSAGE_SIZE  768
 
@@ -116,19 +114,21 @@ struct config {
 
 /* Each message is "file:line: text", or "file: text" when something is missing. */
 struct config_errors {
-    size_t count;
-    char list[CONFIG_ERRORS_MAX][CONFIG_MESSAGE_SIZE];
+    char **list;
+    char **nonfatal; /* errors that do not keep a sidecar from leading: earlier versions did not check for
+                        them */
+    char **warnings; /* suspicious, but may be intended */
+    size_t count, nonfatal_count, warning_count;
     bool timing_invalid;       /* a duration is invalid, so derived times are meaningless */
     const char *comma_missing; /* the option whose list has this non-fatal error; NULL: none */
-    size_t nonfatal_count, warning_count;
-    /* Errors that do not keep a sidecar from leading. Earlier versions did not check for them. */
-    char nonfatal[CONFIG_WARNINGS_MAX][CONFIG_MESSAGE_SIZE];
-    char warnings[CONFIG_WARNINGS_MAX][CONFIG_MESSAGE_SIZE]; /* suspicious, but may be intended */
 };
+
+/* Leaves empty lists. */
+void config_errors_deinit(struct config_errors *errors);
 
 enum config_severity { CONFIG_ERROR, CONFIG_NONFATAL, CONFIG_WARNING };
 
-/* Adds a message to the list for @severity, unless that is full. */
+/* Adds a message to the list for @severity. */
 [[gnu::format(printf, 3, 4)]] void config_errors_add(struct config_errors *errors,
                                                      enum config_severity severity, const char *format, ...);
 
@@ -142,6 +142,9 @@ typedef int (*config_verify_hook_fn)(const char *path, char *ret_reason, unsigne
  * Returns 0 and fills in @ret; there may be non-fatal errors and warnings. Returns 1 on errors: then only the
  * configured times in @ret are valid, and only if errors->timing_invalid is false. With @verify, it also
  * checks hooks and password file, so call it as the sidecar's user. With NULL it only reads.
+ *
+ * @errors is NULL, or zeroed, or the result of an earlier load, which is replaced. @ret owns no memory.
+ * Thread: any.
  */
 int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
                 struct config_errors *errors);

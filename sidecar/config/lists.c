@@ -5,10 +5,11 @@
 
 #include "config/reader.h"
 #include "controller/systemd/unit_info.h"
+#include "util/cleanup.h"
+#include "util/heap.h"
 #include "util/line_matcher.h"
 #include "util/macro.h"
 #include "util/parse.h"
-#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 /* One string of a list. */
@@ -49,19 +50,19 @@ static void add_unit(struct config_reader *r, const struct entry *e)
     char *units = config_field(r->base, e->option), name[UNIT_NAME_SIZE];
 
     if (!unit_name_complete(e->text, name))
-        reject(r, e, "\"%.200s\" is not a valid unit name", e->text);
+        reject(r, e, "\"%s\" is not a valid unit name", e->text);
     else if (wordlist_has(units, name))
-        reject(r, e, "\"%.200s\" is given twice", e->text);
+        reject(r, e, "\"%s\" is given twice", e->text);
     else if (!wordlist_add(units, e->option->size, name))
         reject(r, e, "the names have more than %zu characters", e->option->size - 1);
 }
 
 static void reject_event(struct config_reader *r, const struct entry *e)
 {
-    char names[CONFIG_MESSAGE_SIZE] = "";
+    _cleanup_(freep) char *names = NULL;
 
     for (enum lease_note note = LEASE_NOTE_ROLE + 1; note <= LEASE_NOTE_LAST; note++)
-        strbuf_append_item(names, sizeof names, lease_note_name(note));
+        heap_append_item(&names, lease_note_name(note));
     reject(r, e, "there is no event \"%.64s\": \"role\", \"alarm\" (any of them), or one of %s", e->text,
            names);
 }
@@ -175,10 +176,10 @@ static void add_text(struct config_reader *r, const struct entry *e)
     char reason[128];
 
     if (problem)
-        reject(r, e, "\"%.200s\" %s", e->text, problem);
+        reject(r, e, "\"%s\" %s", e->text, problem);
     else if (e->option->type == OPTION_PATTERNS && !(e->option->flags & OPTION_SYNC) &&
              line_matcher_check_pattern(e->text, reason, sizeof reason) != 0)
-        reject(r, e, "\"%.200s\" is not a regular expression: %s", e->text, reason);
+        reject(r, e, "\"%s\" is not a regular expression: %s", e->text, reason);
     else
         strcpy(list->text[list->count++], e->text);
 }
@@ -212,10 +213,9 @@ static void join_strings(struct config_reader *r, struct entry *e, const char *j
     e->text[length] = '\0';
     for (const char *from = joined, *join; (join = strchr(from, CONFIG_JOIN_BYTE)); from = join + 1) {
         const char *end = strchrnul(join + 1, CONFIG_JOIN_BYTE);
-        char first[CONFIG_TEXT_MAX], second[CONFIG_TEXT_MAX];
+        _cleanup_(freep) char *first = heap_format("%.*s", (int)(join - from), from);
+        _cleanup_(freep) char *second = heap_format("%.*s", (int)(end - join - 1), join + 1);
 
-        snprintf(first, sizeof first, "%.*s", (int)(join - from), from);
-        snprintf(second, sizeof second, "%.*s", (int)(end - join - 1), join + 1);
         if (!are_two_entries(e->option, first, second, e->text))
             continue;
         r->errors->comma_missing = e->option->name;

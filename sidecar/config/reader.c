@@ -6,24 +6,31 @@
 #include <string.h>
 
 #include "config/tokens.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 
 void config_errors_add(struct config_errors *e, enum config_severity severity, const char *format, ...)
 {
-    char *message = NULL;
     va_list args;
 
-    if (severity == CONFIG_ERROR && e->count < CONFIG_ERRORS_MAX)
-        message = e->list[e->count++];
-    else if (severity == CONFIG_NONFATAL && e->nonfatal_count < CONFIG_WARNINGS_MAX)
-        message = e->nonfatal[e->nonfatal_count++];
-    else if (severity == CONFIG_WARNING && e->warning_count < CONFIG_WARNINGS_MAX)
-        message = e->warnings[e->warning_count++];
-    else
-        return;
     va_start(args, format);
-    vsnprintf(message, CONFIG_MESSAGE_SIZE, format, args);
+    char *message = heap_vformat(format, args);
+
     va_end(args);
+    switch (severity) {
+    case CONFIG_ERROR: *HEAP_ADD(e->list, e->count) = message; break;
+    case CONFIG_NONFATAL: *HEAP_ADD(e->nonfatal, e->nonfatal_count) = message; break;
+    case CONFIG_WARNING: *HEAP_ADD(e->warnings, e->warning_count) = message; break;
+    }
+}
+
+void config_errors_deinit(struct config_errors *e)
+{
+    heap_free_texts(e->list, e->count);
+    heap_free_texts(e->nonfatal, e->nonfatal_count);
+    heap_free_texts(e->warnings, e->warning_count);
+    *e = (struct config_errors){};
 }
 
 struct config_line config_location(const struct config_reader *r, const config_setting_t *setting)
@@ -34,21 +41,16 @@ struct config_line config_location(const struct config_reader *r, const config_s
 void config_report(struct config_reader *r, enum config_severity severity, struct config_line at,
                    const char *format, ...)
 {
-    char text[400], number[16] = "";
-    int prefix_length = snprintf(text, sizeof text, "%s%s", severity == CONFIG_WARNING ? "warning: " : "",
-                                 r->message_prefix ? r->message_prefix : "");
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text + prefix_length, sizeof text - (size_t)prefix_length, format, args);
+    _cleanup_(freep) char *text = heap_vformat(format, args);
+    _cleanup_(freep) char *escaped = heap_escaped(text);
+
     va_end(args);
-    if (at.line > 0)
-        snprintf(number, sizeof number, ":%d", at.line);
-    if (severity == CONFIG_ERROR && r->errors->count == CONFIG_ERRORS_MAX - 1)
-        config_errors_add(r->errors, severity, "%.255s: and more", r->path);
-    else
-        config_errors_add(r->errors, severity, "%.255s%s: %s", at.file ? at.file : r->path, number,
-                          ESCAPED(sizeof text, text, strlen(text)));
+    config_errors_add(r->errors, severity, "%s%s: %s%s%s", at.file ?: r->path,
+                      at.line > 0 ? FORMAT(16, ":%d", at.line) : "",
+                      severity == CONFIG_WARNING ? "warning: " : "", r->message_prefix ?: "", escaped);
 }
 
 const char *config_show_odd_bytes(const char *odd, char *buf, size_t size)

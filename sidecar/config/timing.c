@@ -4,7 +4,9 @@
 
 #include "config/reader.h"
 #include "config/watchdog.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 
 #define WATCHDOG_MIN_TIMEOUT_S 1 /* the shortest time-out of most devices */
 #define QUICK_TTL_MIN_NS       LEASE_NS_PER_S
@@ -112,17 +114,13 @@ static bool check_quick_ttl(struct config_reader *r)
 }
 
 /* Shows the calculation for times that were refused. */
-static void format_calculation(const struct lease_timing *t, char *buf, size_t size)
+static char *format_calculation(const struct lease_timing *t)
 {
-    const uint64_t ns[] = {t->ttl_ns,    t->demote_budget_ns, t->kill_budget_ns,
-                           t->margin_ns, t->renew_ns,         lease_timing_silence_ns(t)};
-    char text[6][32];
-
-    for (size_t i = 0; i < 6; i++)
-        format_duration(ns[i], text[i], sizeof text[i]);
-    snprintf(buf, size,
-             "ttl %s - ttl/100 - (demote_budget %s + kill_budget %s + margin %s) - renew %s leaves %s",
-             text[0], text[1], text[2], text[3], text[4], text[5]);
+    return heap_format(
+        "ttl %s - ttl/100 - (demote_budget %s + kill_budget %s + margin %s) - renew %s leaves %s",
+        FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(t->demote_budget_ns), FORMAT_DURATION(t->kill_budget_ns),
+        FORMAT_DURATION(t->margin_ns), FORMAT_DURATION(t->renew_ns),
+        FORMAT_DURATION(lease_timing_silence_ns(t)));
 }
 
 /*
@@ -156,12 +154,10 @@ static void check_rules(struct config_reader *r)
 {
     const struct lease_timing configured = r->config->timing;
     enum lease_timing_problem problem;
-    char calculation[256];
 
     while ((problem = lease_timing_check(&r->config->timing)) != LEASE_TIMING_OK) {
         const struct lease_timing shortest = lease_timing_shortest(&r->config->timing);
-
-        format_calculation(&shortest, calculation, sizeof calculation);
+        _cleanup_(freep) char *calculation = format_calculation(&shortest);
         const struct option_row *o = reset_offending_option(r, problem);
         const char *name = o ? o->name : "ttl";
 
@@ -177,18 +173,15 @@ static void check_watchdog_ttl(struct config_reader *r)
     const struct lease_timing *t = &r->config->timing;
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
     const struct feed_lease lease = config_watchdog_lease_times(t);
-    char left[32], early[32];
 
     /* Skip a renew that is longer than the lease: check_rules() has reported it. */
     if (valid_ns <= t->renew_ns || feed_min_timeout_limit_s(&lease, 1) > 0)
         return;
-    format_duration(valid_ns - t->renew_ns, left, sizeof left);
-    format_duration(FEED_RESET_LEAD_NS, early, sizeof early);
     config_reject_option(
         r, "ttl",
         "too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its shortest "
         "timeout (%ds) and %s",
-        left, WATCHDOG_MIN_TIMEOUT_S, early);
+        FORMAT_DURATION(valid_ns - t->renew_ns), WATCHDOG_MIN_TIMEOUT_S, FORMAT_DURATION(FEED_RESET_LEAD_NS));
 }
 
 /* The watchdog must reset the host after the fence has had its time, but before the deadline. */
@@ -196,19 +189,16 @@ static void check_watchdog_times(struct config_reader *r)
 {
     const struct config *c = r->config;
     uint64_t needed_ns = feed_margin_ns(WATCHDOG_MIN_TIMEOUT_S, 1);
-    char margin[32], needed[32], early[32];
 
     if (c->timing.margin_ns >= needed_ns) {
         check_watchdog_ttl(r);
         return;
     }
-    format_duration(c->timing.margin_ns, margin, sizeof margin);
-    format_duration(needed_ns, needed, sizeof needed);
-    format_duration(FEED_RESET_LEAD_NS, early, sizeof early);
     config_reject_option(
         r, "margin",
         "%s is too short for a watchdog: its shortest timeout (%ds) and %s before the deadline add up to %s",
-        margin, WATCHDOG_MIN_TIMEOUT_S, early, needed);
+        FORMAT_DURATION(c->timing.margin_ns), WATCHDOG_MIN_TIMEOUT_S, FORMAT_DURATION(FEED_RESET_LEAD_NS),
+        FORMAT_DURATION(needed_ns));
 }
 
 void config_check_timing(struct config_reader *r)

@@ -22,11 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (fd < 0 || write(fd, data, size) != (ssize_t)size)
         abort();
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    memset(&errors, 0, sizeof errors);
     int r = config_load(path, fake_verify_hook, &config, &errors);
 
     close(fd);
-    FUZZ_ASSERT(errors.count <= CONFIG_ERRORS_MAX);
     FUZZ_ASSERT((r == 0) == (errors.count == 0));
     if (r != 0)
         return 0;

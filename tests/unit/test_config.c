@@ -219,18 +219,16 @@ static void test_errors_name_file_and_line(void **state)
     }
 }
 
-static void test_long_error_list_is_truncated(void **state)
+static void test_long_error_list_is_whole(void **state)
 {
     char text[8192] = BASE;
-    char expected[256];
 
     (void)state;
-    for (unsigned i = 0; i < CONFIG_ERRORS_MAX + 10; i++)
+    for (unsigned i = 0; i < 100; i++)
         snprintf(text + strlen(text), sizeof text - strlen(text), "x%u = 1;\n", i);
     assert_int_equal(load(text, NULL), 1);
-    assert_int_equal(errors.count, CONFIG_ERRORS_MAX);
-    snprintf(expected, sizeof expected, "%s: and more", path);
-    assert_string_equal(errors.list[CONFIG_ERRORS_MAX - 1], expected);
+    assert_int_equal(errors.count, 100);
+    assert_non_null(strstr(errors.list[99], "x99: there is no such option"));
 }
 
 static void test_missing_file_is_an_error(void **state)
@@ -461,7 +459,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_option_table_is_consistent),
         cmocka_unit_test(test_values_and_defaults_are_stored),
         cmocka_unit_test(test_errors_name_file_and_line),
-        cmocka_unit_test(test_long_error_list_is_truncated),
+        cmocka_unit_test(test_long_error_list_is_whole),
         cmocka_unit_test(test_missing_file_is_an_error),
         cmocka_unit_test(test_overlong_value_is_refused),
         cmocka_unit_test(test_hooks_and_password_are_verified),

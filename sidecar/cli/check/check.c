@@ -6,6 +6,7 @@
 #include "cli/inspect/lease_facts.h"
 #include "database/link/remedy.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 
 #define REPEAT_REMEDY "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
@@ -43,14 +44,14 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
     const struct database_facts *d = &facts->database;
     const struct host_facts *h = &facts->host;
     bool responds = facts_sidecar_responds(h);
-    char cause[2 * FACTS_TEXT_MAX];
+    _cleanup_(freep) char *cause = check_describe_stall_cause(facts);
     struct lease_facts lease = {.context = facts_member_context(facts),
                                 .members = d->members,
                                 .member_count = d->member_count,
                                 .summary = &d->summary,
                                 .files = &d->files,
                                 .members_unknown = !facts_know(facts, FACTS_PART_MEMBERS),
-                                .stall_cause = cause,
+                                .stall_cause = cause ?: "",
                                 .all_nodes_current = all_nodes_current(facts)};
 
     ret->count = 0;
@@ -60,7 +61,6 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
     } else if (!d->connected || !d->lease_found) { /* check_schema() says why */
         return;
     }
-    check_describe_stall_cause(facts, cause, sizeof cause);
     lease_facts_add_host(&lease, facts->config,
                          (struct local_sidecar){h->sidecar_running || h->status_unknown,
                                                 responds ? h->role : "", responds ? h->reason : "",

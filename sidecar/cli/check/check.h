@@ -36,8 +36,8 @@ size_t check_previous_grants(const struct check_facts *facts, const struct node_
 /* A lagging node, or a pulse that cannot be read. */
 void check_current_stall(const struct check_facts *facts, struct findings *f);
 
-/* Which node causes the stall, as a clause that begins with "; ". Empty if the nodes show no cause. */
-void check_describe_stall_cause(const struct check_facts *facts, char *buf, size_t size);
+/* Which node causes the stall, as a clause that begins with "; ". NULL: none. The caller frees it. */
+char *check_describe_stall_cause(const struct check_facts *facts);
 
 /* Would the leader keep leading through a write stall? */
 void check_stall_protection(const struct check_facts *facts, struct findings *f);
@@ -66,8 +66,9 @@ bool check_node_death_stall_ns(const char *provider, uint64_t *ret_ns);
  */
 uint64_t check_ttl_needed_s(const struct config *config, uint64_t stall_ns);
 
-/* Provider options that limit the stall after a node's death to @silent_ns; false: no safe values exist. */
-bool check_suggest_evs(uint64_t silent_ns, char *buf, size_t size);
+/* Provider options that limit the stall after a node's death to @silent_ns; NULL: none are safe. To be freed.
+ */
+char *check_suggest_evs(uint64_t silent_ns);
 
 /* Parts of check_host(). */
 void check_watchdog(const struct check_facts *facts, struct findings *f);

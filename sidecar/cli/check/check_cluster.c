@@ -7,9 +7,10 @@
 #include "cli/check/provider.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/parse.h"
-#include "util/strbuf.h"
 
 #define RUN_IT "run {selftest}"
 
@@ -167,18 +168,19 @@ static void check_weights(const struct check_facts *facts, const struct node_fac
 static void check_size(const struct check_facts *facts, const struct node_facts *first, struct findings *f)
 {
     bool one = facts_node_value_is(first, "wsrep_cluster_size", "1");
-    char absent[FACTS_TEXT_MAX] = "", remedy[FINDING_TEXT_SIZE];
+    _cleanup_(freep) char *absent = NULL;
 
     if (!one && !facts_node_value_is(first, "wsrep_cluster_size", "2"))
         return;
     for (const struct node_facts *n = facts->nodes; n < facts->nodes + facts->node_count; n++)
         if (!n->reached || !n->server.primary)
-            strbuf_append_item(absent, sizeof absent, n->endpoint);
-    if (absent[0] && facts->node_count >= 3)
-        snprintf(remedy, sizeof remedy, "bring back what is missing: %s", absent);
-    else
-        snprintf(remedy, sizeof remedy, "if a node is down, start it. Otherwise %s",
-                 one ? "use three nodes" : "add a third node, or an arbitrator (garbd)");
+            heap_append_item(&absent, n->endpoint);
+    _cleanup_(freep) char *remedy =
+        absent && facts->node_count >= 3
+            ? heap_format("bring back what is missing: %s", absent)
+            : heap_format("if a node is down, start it. Otherwise %s",
+                          one ? "use three nodes" : "add a third node, or an arbitrator (garbd)");
+
     findings_add(f, FINDING_WARN, "cluster", NULL, remedy, "%s",
                  one ? "the cluster has one node: when it is down, nobody leads"
                      : "the cluster has two nodes: the loss of either can leave the other without a quorum");

@@ -7,7 +7,9 @@
 #include "database/link/remedy.h"
 #include "database/schema/grants.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 
 static bool has_on_schema(const struct catalog_facts *c, const char *privilege)
@@ -53,30 +55,29 @@ static bool grant_writes(const char *grant)
  * A line of SHOW GRANTS may end with the password's hash, and with options. On the current schema, a wide
  * grant includes the rights that the sidecars need, and the remedy must never take those away.
  */
-static const char *format_revoke(const struct catalog_facts *c, const char *grant, bool is_previous,
-                                 char ret[FINDING_TEXT_SIZE])
+static char *format_revoke(const struct catalog_facts *c, const char *grant, bool is_previous)
 {
-    char object[GRANT_OBJECT_SIZE], account[FINDING_TEXT_SIZE];
+    char object[GRANT_OBJECT_SIZE];
     const char *rights = grant + strlen("GRANT "), *to = strstr(grant, " TO `");
     const char *end = to ? strstr(to, "` ") ?: strrchr(to, '`') : NULL;
     enum grant_scope scope = schema_grant_scope(grant, object);
 
     if (!end)
-        return "REVOKE them";
-    format_text(account, sizeof account, "%.*s", (int)(end + 1 - (to + strlen(" TO "))), to + strlen(" TO "));
+        return heap_format("REVOKE them");
+    const char *name = to + strlen(" TO ");
+    _cleanup_(freep) char *account = heap_format("%.*s", (int)(end + 1 - name), name);
+
     /* A REFERENCES that is left would mark the account, and the next init would confine it (R39). */
     if (!is_previous && scope == GRANT_ON_SCHEMA)
-        return format_text(ret, FINDING_TEXT_SIZE,
-                           "a sidecar does not need them: REVOKE " OTHER_RIGHTS
+        return heap_format("a sidecar does not need them: REVOKE " OTHER_RIGHTS
                            "%s ON galera_lease.* FROM %s;",
                            c->access == LEASE_ACCESS_OTHERS_TOO ? ", REFERENCES" : "", account);
     if (!is_previous && scope == GRANT_ON_ALL)
-        return format_text(ret, FINDING_TEXT_SIZE,
-                           "a sidecar needs less: GRANT SELECT, EXECUTE ON galera_lease.* TO %s; "
+        return heap_format("a sidecar needs less: GRANT SELECT, EXECUTE ON galera_lease.* TO %s; "
                            "REVOKE %.*s FROM %s;",
                            account, (int)(to - rights), rights, account);
-    return format_text(ret, FINDING_TEXT_SIZE, "a sidecar does not need them: REVOKE %.*s FROM %s;",
-                       (int)(to - rights), rights, account);
+    return heap_format("a sidecar does not need them: REVOKE %.*s FROM %s;", (int)(to - rights), rights,
+                       account);
 }
 
 static size_t check_excess_grants(const struct catalog_facts *c, bool is_previous, struct findings *f)
@@ -104,9 +105,10 @@ static size_t check_excess_grants(const struct catalog_facts *c, bool is_previou
             what = "rights to write to the tables of the stored files";
         if (!what)
             continue;
+        _cleanup_(freep) char *remedy = format_revoke(c, c->grants[i], is_previous);
+
         count++;
-        findings_add(f, FINDING_WARN, "rights", NULL,
-                     format_revoke(c, c->grants[i], is_previous, (char[FINDING_TEXT_SIZE]){""}),
+        findings_add(f, FINDING_WARN, "rights", NULL, remedy,
                      "the account has %s: its password is enough to let a stale controller commit", what);
     }
     return count;

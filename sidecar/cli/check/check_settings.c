@@ -8,10 +8,11 @@
 #include "cli/check/check.h"
 #include "cli/check/provider.h"
 #include "database/client/client.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/parse.h"
-#include "util/strbuf.h"
 
 #define IDLE_MARGIN_S 3 /* a ping waits for the next tick */
 #define GUARD_FAILS   "an application's guard() fails on this node, unless its session changes that"
@@ -39,25 +40,22 @@ static const struct {
 
 /* Where the provider is a plugin (MariaDB 11.8), each option has a variable of its own, and the old way is
  * refused. */
-static void format_provider_remedy(const struct node_facts *n, const char *name, const char *value, char *buf,
-                                   size_t size)
+static char *format_provider_remedy(const struct node_facts *n, const char *name, const char *value)
 {
-    char variable[64];
+    int group_length = (int)strcspn(name, ".");
+    char *remedy = facts_node_value(n, "wsrep_provider_pc_weight")[0]
+                       ? heap_format("SET GLOBAL wsrep_provider_%.*s_%s = %s", group_length, name,
+                                     name + group_length + 1, value)
+                       : heap_format("SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
 
-    snprintf(variable, sizeof variable, "%s", name);
-    variable[strcspn(variable, ".")] = '_';
-    if (facts_node_value(n, "wsrep_provider_pc_weight")[0])
-        snprintf(buf, size, "SET GLOBAL wsrep_provider_%s = %s", variable, value);
-    else
-        snprintf(buf, size, "SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
-    strbuf_append_or_cut(buf, size,
-                         " on every node, and %s=%s in wsrep_provider_options in the server's configuration",
-                         name, value);
+    heap_append(&remedy, " on every node, and %s=%s in wsrep_provider_options in the server's configuration",
+                name, value);
+    return remedy;
 }
 
 static void check_setting(const struct node_facts *n, size_t i, struct findings *f)
 {
-    char value[96] = "", remedy[FINDING_TEXT_SIZE];
+    char value[96] = "";
 
     if (strchr(wanted_settings[i].name, '.'))
         provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);
@@ -67,10 +65,14 @@ static void check_setting(const struct node_facts *n, size_t i, struct findings 
         findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read",
                      wanted_settings[i].name);
     else if (!provider_value_equals(value, wanted_settings[i].wanted)) {
-        format_provider_remedy(n, wanted_settings[i].name, wanted_settings[i].wanted, remedy, sizeof remedy);
-        findings_add(f, wanted_settings[i].level, "setting", n->endpoint,
-                     wanted_settings[i].remedy ? wanted_settings[i].remedy : remedy, "%s is %s, not %s: %s",
-                     wanted_settings[i].name, value, wanted_settings[i].wanted, wanted_settings[i].effect);
+        _cleanup_(freep) char *remedy =
+            wanted_settings[i].remedy
+                ? NULL
+                : format_provider_remedy(n, wanted_settings[i].name, wanted_settings[i].wanted);
+
+        findings_add(f, wanted_settings[i].level, "setting", n->endpoint, wanted_settings[i].remedy ?: remedy,
+                     "%s is %s, not %s: %s", wanted_settings[i].name, value, wanted_settings[i].wanted,
+                     wanted_settings[i].effect);
     }
 }
 

@@ -9,7 +9,9 @@
 #include "database/link/remedy.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
@@ -42,13 +44,12 @@ static bool asks_for_pause(const struct node_facts *n)
  * The cluster waits for the node that has committed least. A schema change blocks all nodes at one position,
  * and each of them may ask for a pause.
  */
-void check_describe_stall_cause(const struct check_facts *facts, char *buf, size_t size)
+char *check_describe_stall_cause(const struct check_facts *facts)
 {
     const struct node_facts *slowest = NULL;
     uint64_t position, lowest = UINT64_MAX, highest = 0;
     bool paused_by_other = false, all_ask = true;
 
-    buf[0] = '\0';
     FACTS_FOREACH_NODE (n, facts) {
         if (!read_position(n, &position))
             continue;
@@ -61,23 +62,23 @@ void check_describe_stall_cause(const struct check_facts *facts, char *buf, size
         paused_by_other = paused_by_other || facts_node_value_is(n, "wsrep_flow_control_active", "true");
     }
     if (!slowest)
-        return;
+        return NULL;
     if (asks_for_pause(slowest) && facts->node_count == 1)
-        snprintf(buf, size,
-                 "; the node %s (%s) asks for a pause. In a schema change all nodes may: run check on the "
-                 "other hosts",
-                 slowest->server.node_name, slowest->endpoint);
-    else if (asks_for_pause(slowest) && (lowest < highest || !all_ask))
-        snprintf(buf, size, "; the node %s (%s) has paused the cluster with flow control",
-                 slowest->server.node_name, slowest->endpoint);
-    else if (lowest < highest)
-        snprintf(buf, size, "; the node %s (%s) is %" PRIu64 " write set(s) behind",
-                 slowest->server.node_name, slowest->endpoint, highest - lowest);
-    else if (paused_by_other && !all_ask)
-        snprintf(buf, size,
-                 "; a node that this host does not reach has paused the cluster with flow control");
-    else if (facts->node_count > 1)
-        snprintf(buf, size, "; no node that answers is behind the others, as in a schema change");
+        return heap_format(
+            "; the node %s (%s) asks for a pause. In a schema change all nodes may: run check on the "
+            "other hosts",
+            slowest->server.node_name, slowest->endpoint);
+    if (asks_for_pause(slowest) && (lowest < highest || !all_ask))
+        return heap_format("; the node %s (%s) has paused the cluster with flow control",
+                           slowest->server.node_name, slowest->endpoint);
+    if (lowest < highest)
+        return heap_format("; the node %s (%s) is %" PRIu64 " write set(s) behind", slowest->server.node_name,
+                           slowest->endpoint, highest - lowest);
+    if (paused_by_other && !all_ask)
+        return heap_format("; a node that this host does not reach has paused the cluster with flow control");
+    if (facts->node_count > 1)
+        return heap_format("; no node that answers is behind the others, as in a schema change");
+    return NULL;
 }
 
 void check_current_stall(const struct check_facts *facts, struct findings *f)
@@ -104,8 +105,7 @@ void check_current_stall(const struct check_facts *facts, struct findings *f)
 static size_t add_at_level(enum finding_level level, struct findings *f, const char *where, const char *cause,
                            const char *remedy)
 {
-    const char *full_remedy = FORMAT(
-        FINDING_TEXT_SIZE,
+    _cleanup_(freep) char *full_remedy = heap_format(
         advise("%s. Until then, before each long schema change: {hold --for 1h} --reason TEXT"), remedy);
 
     findings_add(f, level, "stall", where, full_remedy, "a long write stall stops the controller: %s", cause);

@@ -5,9 +5,10 @@
 
 #include "cli/check/check.h"
 #include "cli/check/provider.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
 
 #define TOPIC          "times"
 #define TTL_MAX_S      3600
@@ -61,7 +62,7 @@ uint64_t check_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 }
 
 /* Scales measured values: with 1s, 0.25s, 0.25s, 3s, 3s and 0.3s, a ttl of 6s survives a node's death. */
-bool check_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
+char *check_suggest_evs(uint64_t silent_ns)
 {
     const uint64_t tenth = LEASE_NS_PER_S / 10;
     uint64_t suspect = (silent_ns / 3 + tenth / 2) / tenth * tenth; /* writes stop for half of the silence */
@@ -69,16 +70,15 @@ bool check_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
     static const char *const names[] = {"evs.suspect_timeout",       "evs.keepalive_period",
                                         "evs.inactive_check_period", "evs.inactive_timeout",
                                         "evs.install_timeout",       "evs.join_retrans_period"};
-    char value[32];
+    char value[32], *options = NULL;
 
     if (suspect < SUSPECT_MIN_NS)
-        return false;
-    buf[0] = '\0';
+        return NULL;
     for (size_t i = 0; i < ARRAY_SIZE(ns); i++) {
         provider_format_duration(ns[i], value, sizeof value);
-        strbuf_append_or_cut(buf, size, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
+        heap_append(&options, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
     }
-    return true;
+    return options;
 }
 
 /* ---- problems that no ttl can fix ---- */
@@ -127,25 +127,22 @@ static void check_timeout_ratios(const struct node_facts *n, const struct galera
 
 /* ---- against the ttl ---- */
 
-static void format_ttl_remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf,
-                              size_t size)
+static char *format_ttl_remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns)
 {
     uint64_t ttl_s = check_ttl_needed_s(c, stall_ns);
-    char galera_timeouts[400];
+    _cleanup_(freep) char *galera_timeouts = check_suggest_evs(silent_ns);
+    char *remedy = ttl_s > 0 ? heap_format("set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s)
+                             : heap_format("shorten the budgets: no ttl is long enough for them");
 
-    if (ttl_s > 0)
-        snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
-    else
-        snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
-    if (check_suggest_evs(silent_ns, galera_timeouts, sizeof galera_timeouts))
-        strbuf_append_or_cut(
-            buf, size,
+    if (galera_timeouts)
+        heap_append(
+            &remedy,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
             "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
             FORMAT_DURATION(c->timing.ttl_ns), galera_timeouts);
     else
-        strbuf_append_or_cut(buf, size, "; no evs.* times are safe for ttl %s",
-                             FORMAT_DURATION(c->timing.ttl_ns));
+        heap_append(&remedy, "; no evs.* times are safe for ttl %s", FORMAT_DURATION(c->timing.ttl_ns));
+    return remedy;
 }
 
 static void check_ttl_survives_stall(const struct config *c, const char *endpoint,
@@ -153,16 +150,15 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
 {
     const struct lease_timing *t = &c->timing;
     uint64_t stall_ns = node_death_stall_ns(e), silent_ns = lease_timing_silence_ns(t);
-    char stall_text[192], remedy[FINDING_TEXT_SIZE];
-
-    snprintf(
-        stall_text, sizeof stall_text,
+    _cleanup_(freep) char *stall_text = heap_format(
         "a node that dies stops all writes for up to %s (evs.suspect_timeout %s + inactive_check_period %s + "
         "join_retrans_period %s)",
         FORMAT_DURATION(stall_ns), FORMAT_DURATION(e->ns[SUSPECT]), FORMAT_DURATION(e->ns[INACTIVE_CHECK]),
         FORMAT_DURATION(e->ns[RETRANS]));
+
     if (silent_ns < stall_ns) {
-        format_ttl_remedy(c, stall_ns, silent_ns, remedy, sizeof remedy);
+        _cleanup_(freep) char *remedy = format_ttl_remedy(c, stall_ns, silent_ns);
+
         findings_add(f, FINDING_FAIL, TOPIC, endpoint, remedy,
                      "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
                      stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns));
@@ -200,15 +196,15 @@ static void check_timeouts_agree(const struct node_facts *a, const struct galera
                                  const struct node_facts *b, const struct galera_timeouts *eb,
                                  struct findings *f)
 {
-    char text[400] = "";
+    _cleanup_(freep) char *text = NULL;
 
     for (size_t i = 0; i < TIMEOUT_COUNT; i++) {
         if (ea->ns[i] == eb->ns[i])
             continue;
-        strbuf_append_or_cut(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", timeout_options[i],
-                             FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
+        heap_append(&text, "%s%s %s, there %s", text ? "; " : "", timeout_options[i],
+                    FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
     }
-    if (text[0])
+    if (text)
         findings_add(
             f, FINDING_WARN, TOPIC, b->endpoint,
             "set the same wsrep_provider_options on every node (evs.inactive_check_period needs a restart)",

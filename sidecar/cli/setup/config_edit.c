@@ -14,6 +14,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/macro.h"
 
 static void print_quoted(FILE *f, const char *text)
@@ -183,10 +184,12 @@ int config_edit_load(const char *text, const char *path, struct config *ret, str
     if (moved && fchdir(cwd_fd) < 0)
         return -errno;
     snprintf(ret->file, sizeof ret->file, "%s", path);
-    for (size_t i = 0; i < errors->count; i++)
-        if (starts_with(errors->list[i], memory))
-            strcpy(errors->list[i],
-                   FORMAT(CONFIG_MESSAGE_SIZE, "%s%s", path, errors->list[i] + strlen(memory)));
+    for (size_t i = 0; errors && i < errors->count; i++)
+        if (starts_with(errors->list[i], memory)) {
+            _cleanup_(freep) char *old = errors->list[i];
+
+            errors->list[i] = heap_format("%s%s", path, old + strlen(memory));
+        }
     return r;
 }
 

@@ -4,11 +4,12 @@
 
 #include "cli/check/provider.h"
 #include "fixture.h"
+#include "util/cleanup.h"
 
 /* For every ttl, `check` accepts the timeouts that it recommends. */
 static void test_recommended_times_pass_the_check(void **state)
 {
-    char options[512], value[32];
+    char value[32];
 
     (void)state;
     for (unsigned s = 3; s <= 120; s++) {
@@ -16,7 +17,9 @@ static void test_recommended_times_pass_the_check(void **state)
 
         fixture_reset();
         set_ttl(s);
-        if (!check_suggest_evs(lease_timing_silence_ns(&config.timing), options, sizeof options)) {
+        _cleanup_(freep) char *options = check_suggest_evs(lease_timing_silence_ns(&config.timing));
+
+        if (!options) {
             assert_true(s < 4);
             continue;
         }
