@@ -19,7 +19,7 @@
 struct problem {
     char text[PROBLEM_TEXT_SIZE];   /* for an operator. Empty: there is no problem */
     char remedy[PROBLEM_TEXT_SIZE]; /* may be empty */
-    int code; /* for a program, which must not search the text. Its maker declares the values. 0: none */
+    unsigned code; /* for a program, which must not search the text. Its maker declares the values. 0: none */
 };
 
 /* Fills @problem from a message, and cuts what does not fit. Never allocates. Returns true. */

@@ -8,11 +8,7 @@
 
 #define TURN_OFF ". Or turn it off on each host: {enable --quick-ttl 0}"
 
-struct reason {
-    const char *cause, *remedy;
-};
-
-static const struct reason own_reasons[] = {
+static const struct problem own_reasons[] = {
     [LEASE_QUICK_NO_PULSES] = {"its stall_timeout is shorter than the ttl, or its server is standalone",
                                "raise stall_timeout, and reload" TURN_OFF},
     [LEASE_QUICK_OLD_MEMBER] = {"the server, the schema or another member has no pulses",
@@ -33,7 +29,7 @@ static const struct reason own_reasons[] = {
                                   "list every node in its endpoints. If they are listed, run there: {check}"},
 };
 
-static const struct reason no_standby = {
+static const struct problem no_standby = {
     "no standby uses it", "upgrade the standbys if they need that, and give them quick_ttl, too" TURN_OFF};
 
 /* A member that has published this condition gives its own cause. */
@@ -56,7 +52,7 @@ static bool all_standbys_are_slow(const struct quick_status *s)
 }
 
 /* NULL: the quick ttl is used, or a hold or another member's finding explains why not. */
-static const struct reason *find_reason(const struct quick_status *s)
+static const struct problem *find_reason(const struct quick_status *s)
 {
     const struct lease *l = s->ctx->lease;
     const struct rows_member *holder = client_member_info(s->ctx->client, l->row.holder);
@@ -79,7 +75,7 @@ static const struct reason *find_reason(const struct quick_status *s)
 void quick_status_update(struct quick_status *s)
 {
     const struct lease_timing *t = &s->ctx->config->timing;
-    const struct reason *reason = t->quick_ttl_ns != 0 ? find_reason(s) : NULL;
+    const struct problem *reason = t->quick_ttl_ns != 0 ? find_reason(s) : NULL;
     uint64_t now_ns = clocks_boot_ns(), patience_ns = 2 * lease_timing_heartbeat_ns(t);
 
     if (!reason) {
@@ -94,6 +90,6 @@ void quick_status_update(struct quick_status *s)
     if (now_ns - s->unused_since_ns >= patience_ns + t->quick_ttl_ns / 2)
         condition_set(
             s->ctx, CONDITION_QUICK_UNUSED,
-            FORMAT(PROBLEM_TEXT_SIZE, "%.1f s: %s", (double)lease_timing_failover_ns(t) / 1e9, reason->cause),
+            FORMAT(PROBLEM_TEXT_SIZE, "%.1f s: %s", (double)lease_timing_failover_ns(t) / 1e9, reason->text),
             advise(reason->remedy));
 }
