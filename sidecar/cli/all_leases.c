@@ -8,6 +8,7 @@
 
 #include "cli/listing.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
 #include "database/link/worker.h"
 #include "util/advice.h"
@@ -32,8 +33,7 @@ static bool is_check(const struct cli_verb *v)
     return v->run == verb_check;
 }
 
-static void start_run(int (*verb)(const struct cli_options *), struct cli_options *o, const char *path,
-                      struct run *run)
+static void start_run(int (*verb)(struct session *), struct cli_options *o, const char *path, struct run *run)
 {
     snprintf(run->lease, sizeof run->lease, "%.*s", (int)(strlen(basename(path)) - strlen(SUFFIX)),
              basename(path));
@@ -54,9 +54,8 @@ static void start_run(int (*verb)(const struct cli_options *), struct cli_option
     if (o->json)
         terminal_pass_stdout();
     advice_set_config(path);
-    int code = verb(o);
+    int code = session_run(verb, o);
 
-    session_warn_of_unreadable_files();
     worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
     fflush(NULL);
     _exit(code);

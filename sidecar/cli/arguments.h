@@ -6,7 +6,7 @@ struct cli_verb {
     const char *name;
     const char *flags;  /* their names: util/wordlist.h */
     unsigned timeout_s; /* unless --timeout says otherwise; 0: it has none */
-    int (*run)(const struct cli_options *options);
+    int (*run)(struct session *session);
     const char *help;
     const char *argument;        /* NULL: it takes none */
     const char *exit_codes_help; /* its own exit codes; NULL: those of exit_codes.h */

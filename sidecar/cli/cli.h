@@ -5,19 +5,20 @@
  * and `drill`) with one of the codes of exit_codes.h; results go to stdout, everything else to stderr.
  *
  *   verbs.c    the table of all verbs
+ *   session.h  what a verb has: configuration, connection and failure. session_wait.h: how it waits
  *   verbs/     verb_NAME.c has verb_NAME(). `start` is with `stop`; requests such as `switchover` share one
  *   setup/     the parts of `enable`, `disable` and `init`
  *   check/, drill/, files/    the parts of these verbs
  *   inspect/   what several verbs read, mostly about this host
  *
  * A function check_*() is a part of `check`, and adds findings. Other verbs refuse in verify_*(). "The
- * report" is that of the lease (report/lease_report.h). A verb waits only through util/wait.h.
+ * report" is that of the lease (report/lease_report.h).
  */
 #include <stdint.h>
 
 #include "cli/output.h"
 #include "config/config.h"
-#include "database/blocking/blocking.h"
+#include "database/sql/action.h"
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
@@ -58,8 +59,8 @@ struct cli_options {
     bool replicas_ready;
     bool adopt, no_selftest, reload; /* of enable */
     const char *dialect;             /* of init --print-sql */
-    bool bulk;                       /* connect for file sync: see struct blocking_config */
-    enum action action;              /* of the verb */
+
+    enum action action; /* of the verb */
     bool ignore_rehearsal, after_job;
     bool start_as_before; /* of disable */
     bool force_stop;      /* of drill */
@@ -81,117 +82,30 @@ static inline bool cli_describes_lease(const struct cli_options *o)
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
 int cli_main(int argc, char *argv[]);
 
-int verb_run(const struct cli_options *options);
-int verb_init(const struct cli_options *options);
-int verb_enable(const struct cli_options *options);
-int verb_disable(const struct cli_options *options);
-int verb_list(const struct cli_options *options);
-int verb_check(const struct cli_options *options);
-int verb_selftest(const struct cli_options *options);
-int verb_status(const struct cli_options *options);
-int verb_request(const struct cli_options *options);
+struct session;
+
+int verb_run(struct session *session);
+int verb_init(struct session *session);
+int verb_enable(struct session *session);
+int verb_disable(struct session *session);
+int verb_list(struct session *session);
+int verb_check(struct session *session);
+int verb_selftest(struct session *session);
+int verb_status(struct session *session);
+int verb_request(struct session *session);
 /* CLI_OK: this host holds the lease. CLI_NO_LEADER: it does not. CLI_FAILED, after a message: unknown. */
-int verb_request_is_held_here(const struct cli_options *options);
-int verb_drill(const struct cli_options *options);
-int verb_stop(const struct cli_options *options);
-int verb_start(const struct cli_options *options);
-int verb_forget(const struct cli_options *options);
-int verb_history(const struct cli_options *options);
-int verb_files(const struct cli_options *options);
-int verb_replay(const struct cli_options *options);
+int verb_request_is_held_here(struct session *session);
+int verb_drill(struct session *session);
+int verb_stop(struct session *session);
+int verb_start(struct session *session);
+int verb_forget(struct session *session);
+int verb_history(struct session *session);
+int verb_files(struct session *session);
+int verb_replay(struct session *session);
 
 /*
- * For enable's plan: refuses what init would refuse, also for replicas. It only reads. @db is the
- * administrator's connection, or NULL to open one. verb_init_previewed() then does the rest of verb_init().
+ * For enable's plan: refuses what init would refuse, also for replicas. It only reads, through the
+ * administrator's connection. verb_init_previewed() then does the rest of verb_init().
  */
-int verb_init_preview(const struct cli_options *options, const struct config *config, struct blocking *db);
-int verb_init_previewed(const struct cli_options *options);
-
-/* The configuration without --config and --lease: the only one in /etc/galera-lease. Otherwise empty. */
-const char *session_default_config(void);
-
-/* Says why there is no default configuration, and what to do. @verb may be NULL. */
-void session_print_no_config(const char *verb);
-
-/* Stores in @ret the NAME for which --lease NAME means the file @path. False: there is no such name. */
-bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX]);
-
-/* True if the options name a lease that has no configuration yet. */
-bool session_lease_is_new(const struct cli_options *options, char ret_name[CONFIG_PATH_MAX]);
-
-/*
- * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE.
- * session_load_config_with_errors() also returns @errors, which shows what is still usable.
- */
-int session_load_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
-int session_load_config_with_errors(const struct cli_options *options, bool verify_hooks, struct config *ret,
-                                    struct config_errors *errors);
-
-/*
- * Names the files that could not be read so far (util/unreadable.h), and fails with @consequence. What only
- * root may read gets a warning, so that other users can make a dry run.
- */
-int session_require_readable_files(const char *consequence);
-
-/* Call at the end of each verb. Warns of the unreadable files that the verb has not reported yet. */
-void session_warn_of_unreadable_files(void);
-
-/* How long a planned stop may take, with the last push of the files. */
-uint64_t session_stop_time_ns(const struct config *config);
-
-/* Connects as the sidecar would; @writes: if it can, to a node that takes writes. CLI_OK, or an exit code
- * after a line on stderr. */
-int session_open(const struct cli_options *options, const struct config *config, bool writes,
-                 struct blocking **ret);
-
-/*
- * Connects for reading, but prefers a node that takes writes. Unlike a session for writes, it sets no login.
- */
-int session_open_current(const struct cli_options *options, const struct config *config,
-                         struct blocking **ret);
-
-/* Replaces *@db after the endpoint @used has failed. That one is tried last from now on. */
-int session_reopen(const struct cli_options *options, struct config *config, bool writes, const char *used,
-                   struct blocking **db);
-
-/*
- * Logs in with the sidecars' account, whatever the schema is. @endpoint NULL: at the first one that answers.
- * Prints nothing, and a refusal does not make the sidecar back off. NULL: it has failed.
- */
-struct blocking *session_try_login(const struct config *config, const char *endpoint, uint64_t limit_ns,
-                                   struct blocking_error *ret_error);
-
-/* Connects to the endpoint @index only. Prints nothing if it is unreachable. */
-int session_open_endpoint(const struct cli_options *options, const struct config *config, size_t index,
-                          struct blocking **ret);
-
-/*
- * For verbs that act on a member's silence. Returns CLI_OK if the node's rows are current. Otherwise prints
- * the reason on stderr, in a stall with @consequence, and returns an exit code.
- */
-int session_require_fresh(struct blocking *db, const struct config *config, const char *consequence);
-
-/* The row of the lease; @causal as in blocking_query(). CLI_OK, or an exit code after a line on stderr
- * (CLI_NO_LEADER: there is no such lease). */
-int session_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
-
-/* session_open(), and then session_read_lease(). */
-int session_open_and_read_lease(const struct cli_options *options, const struct config *config, bool writes,
-                                bool causal, struct blocking **ret_db, struct lease_row *ret_row);
-
-/* These return CLI_OK, or an exit code after a line on stderr. @what begins that line. */
-int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
-                         size_t *ret_count);
-[[gnu::format(printf, 4, 5)]] int session_query(struct blocking *db, const char *what, struct table **ret,
-                                                const char *format, ...);
-
-/* If an earlier read on @db has failed, prints that error after @what, and returns an exit code. */
-int session_require_reads(struct blocking *db, const char *what);
-
-/* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */
-int session_read_password(const struct cli_options *options, const struct config *config, const char **ret);
-
-/* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
-int session_print_error(const char *what, int result, const struct blocking_error *error);
-/* The same for an endpoint that is unreachable, or that answers but is unusable. */
-int session_print_connect_error(int result, const struct blocking_error *error);
+int verb_init_preview(struct session *admin);
+int verb_init_previewed(struct session *session);

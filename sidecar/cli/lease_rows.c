@@ -13,32 +13,31 @@
 #include "util/utf8.h"
 
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
-static int read_members(const struct config *c, struct lease_rows *s, struct blocking_error *ret_error)
+static bool read_members(struct session *s, struct lease_rows *rows)
 {
-    s->freshness = freshness_read_watched(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS,
-                                          blocking_time_left_ns(s->db) / 4 * 3);
-    int r = blocking_take_failed_read(s->db, ret_error);
+    const struct config *c = s->config;
 
-    return r != BLOCKING_OK ? r
-                            : blocking_read_members(s->db, false, c->name, &s->members, &s->count, ret_error);
+    rows->freshness = freshness_read_watched(s->db, c->name, &rows->row, c->timing.ttl_ns / LEASE_NS_PER_MS,
+                                             blocking_time_left_ns(s->db) / 4 * 3);
+    return !blocking_has_failed(s->db) &&
+           blocking_read_members(s->db, false, c->name, &rows->members) == BLOCKING_OK;
 }
 
-/* Replaces @best if that endpoint shows who leads. */
-static void try_endpoint(const struct cli_options *o, const struct config *c, size_t index,
-                         struct lease_rows *best)
+/* If @endpoint shows who leads, it replaces the session's connection, and @best. */
+static void try_endpoint(struct session *s, const char *endpoint, uint64_t limit_ns, struct lease_rows *best)
 {
-    _cleanup_(lease_rows_deinit) struct lease_rows s = {};
-    struct blocking_error error;
+    _cleanup_(session_end) struct session other = session_beside(s);
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     bool found = false;
 
-    if (session_open_endpoint(o, c, index, &s.db) != CLI_OK ||
-        blocking_read_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
-        read_members(c, &s, &error) != BLOCKING_OK || freshness_leader_unknown(&s.freshness))
-        return;
-    const struct lease_rows replaced = *best;
-
-    *best = s;
-    s = replaced; /* the cleanup frees it */
+    other.limit_ns = limit_ns;
+    if (session_connect_to(&other, endpoint) &&
+        blocking_read_lease(other.db, false, s->config->name, &rows.row, &found) == BLOCKING_OK && found &&
+        read_members(&other, &rows) && !freshness_leader_unknown(&rows.freshness)) {
+        SWAP(s->db, other.db);
+        SWAP(*best, rows);
+    }
+    blocking_take_error(other.db); /* @best says "unknown" already */
 }
 
 static bool leads_here(const struct config *c, const struct lease_row *row)
@@ -49,45 +48,41 @@ static bool leads_here(const struct config *c, const struct lease_row *row)
            strcmp(row->holder, c->member) == 0;
 }
 
-int lease_rows_read(const struct cli_options *o, const struct config *c, struct lease_rows *s)
+int lease_rows_read(struct session *s, struct lease_rows *rows)
 {
-    uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
-    struct cli_options opts = *o;
-    struct blocking_error error = {};
-    int r = session_open_and_read_lease(o, c, false, false, &s->db, &s->row);
+    const struct config *c = s->config;
+    uint64_t end_ns = clocks_boot_ns() + s->limit_ns;
+    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, false, &rows->row);
 
     if (r != CLI_OK)
         return r;
-    r = read_members(c, s, &error);
-    if (r != BLOCKING_OK)
-        return session_print_error("cannot read the members", r, &error);
+    if (!read_members(s, rows))
+        return session_fail(s, "cannot read the members");
+    uint64_t share_ns = clocks_until_ns(end_ns) / 2 / c->endpoint_count;
 
-    opts.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
-    for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)
+    for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&rows->freshness); i++)
         if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
-            try_endpoint(&opts, c, i, s);
-    blocking_set_timeout(s->db, sub_u64(end_ns, clocks_boot_ns()));
-    if (freshness_leader_unknown(&s->freshness) && leads_here(c, &s->row))
-        s->freshness.evidence = EVIDENCE_LOCAL;
+            try_endpoint(s, c->endpoints[i], share_ns, rows);
+    blocking_set_timeout(s->db, clocks_until_ns(end_ns));
+    if (freshness_leader_unknown(&rows->freshness) && leads_here(c, &rows->row))
+        rows->freshness.evidence = EVIDENCE_LOCAL;
     return CLI_OK;
 }
 
-void lease_rows_deinit(struct lease_rows *s)
+void lease_rows_deinit(struct lease_rows *rows)
 {
-    blocking_close(s->db);
-    free(s->members);
-    *s = (struct lease_rows){};
+    member_rows_deinit(&rows->members);
 }
 
-struct listing lease_rows_listing(const struct lease_rows *s, const struct config *c)
+struct listing lease_rows_listing(const struct lease_rows *rows, const struct config *c)
 {
     return (struct listing){.lease = c->name,
-                            .row = &s->row,
+                            .row = &rows->row,
                             .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
-                            .members = s->members,
-                            .count = s->count,
+                            .members = rows->members.list,
+                            .count = rows->members.count,
                             .prefer = &c->prefer,
-                            .freshness = s->freshness};
+                            .freshness = rows->freshness};
 }
 
 /*
@@ -96,8 +91,9 @@ struct listing lease_rows_listing(const struct lease_rows *s, const struct confi
  */
 static void find_obstacle(struct blocking *db, struct lease_rows_report *r)
 {
-    if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_OK)
+    if (blocking_check_replication(db, LEASE_NS_PER_S) == BLOCKING_OK)
         return;
+    r->obstacle = blocking_take_error(db);
     if (r->obstacle.error == WORKER_ERROR_NOT_REPLICATED || r->obstacle.error == WORKER_ERROR_ENGINE) {
         r->facts.unusable_reason = r->obstacle.text;
         r->facts.endpoint = r->obstacle.endpoint;
@@ -110,19 +106,20 @@ static void find_obstacle(struct blocking *db, struct lease_rows_report *r)
     }
 }
 
-int lease_rows_make_report(const struct lease_rows *s, const struct config *c, struct lease_rows_report *r)
+int lease_rows_make_report(struct session *s, const struct lease_rows *rows, struct lease_rows_report *r)
 {
-    const struct listing listing = lease_rows_listing(s, c);
+    const struct config *c = s->config;
+    const struct listing listing = lease_rows_listing(rows, c);
 
-    r->facts =
-        (struct lease_facts){.context = {.row = &s->row, .ttl_ms = listing.ttl_ms, .freshness = s->freshness},
-                             .members = s->members,
-                             .member_count = s->count,
-                             .summary = &r->summary,
-                             .files = &r->files};
-    lease_facts_read(s->db, c, &s->row, &r->summary, &r->files);
-    int code = session_require_reads(
-        s->db, "cannot read the alarms, the hold, the history or the state of the files");
+    r->facts = (struct lease_facts){
+        .context = {.row = &rows->row, .ttl_ms = listing.ttl_ms, .freshness = rows->freshness},
+        .members = rows->members.list,
+        .member_count = rows->members.count,
+        .summary = &r->summary,
+        .files = &r->files};
+    lease_facts_read(s->db, c, &rows->row, &r->summary, &r->files);
+    int code =
+        session_require_reads(s, "cannot read the alarms, the hold, the history or the state of the files");
 
     if (code != CLI_OK)
         return code;

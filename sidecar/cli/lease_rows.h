@@ -1,19 +1,18 @@
 #pragma once
 /* The lease and its members, read from the most current endpoint. No read waits for a stalled node. */
-#include "cli/cli.h"
 #include "cli/inspect/local_status.h"
 #include "cli/listing.h"
+#include "cli/session.h"
 
 struct lease_rows {
-    struct blocking *db; /* open, for further reads on the same node */
+
     struct lease_row row;
-    struct rows_member *members;
-    size_t count;
+    struct member_rows members;
     struct freshness freshness;
 };
 
-/* @rows must be zeroed. Returns CLI_OK, or an exit code after a line on stderr. */
-int lease_rows_read(const struct cli_options *options, const struct config *config, struct lease_rows *rows);
+/* Leaves the session connected to that endpoint. Returns CLI_OK, or an exit code after a line on stderr. */
+int lease_rows_read(struct session *session, struct lease_rows *rows);
 void lease_rows_deinit(struct lease_rows *rows);
 
 /* Borrows from both arguments. */
@@ -31,5 +30,5 @@ struct lease_rows_report {
 };
 
 /* Reads the other facts. Returns as lease_rows_read() does. The connection may be unusable afterwards. */
-int lease_rows_make_report(const struct lease_rows *rows, const struct config *config,
+int lease_rows_make_report(struct session *session, const struct lease_rows *rows,
                            struct lease_rows_report *ret);

@@ -3,16 +3,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/session_wait.h"
 #include "database/link/schema_age.h"
 #include "database/sql/verb_sql.h"
 #include "report/takeover.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 #include "util/wait.h"
 
-#define WATCH_STEP_NS      (250 * NS_PER_MS)
-#define COMMIT_LIMIT_NS    (2 * LEASE_NS_PER_S)
-#define CONFLICT_TRIES     5
+#define WATCH_STEP_NS   (250 * NS_PER_MS)
+#define COMMIT_LIMIT_NS (2 * LEASE_NS_PER_S)
+
 #define ASSUMED_ALIVE_TEXT "The members count as alive"
 
 static bool column_is_true(const struct table *t, size_t column)
@@ -20,27 +22,25 @@ static bool column_is_true(const struct table *t, size_t column)
     return strcmp(table_text(t, 0, column), "1") == 0;
 }
 
-static int read_lease(struct blocking *db, const struct config *c, struct membership *m)
+static int read_lease(struct session *s, struct membership *m)
 {
+    const char *lease = s->config->name;
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {};
+    char text[WORKER_TEXT_MAX + 1];
     /* Only an administrator's connection gets here with such a schema. enable may add a new lease to it. */
-    bool is_old = schema_age_is_unusable(blocking_facts(db)->schema_age);
-    char sql[512];
+    bool is_old = schema_age_is_unusable(blocking_facts(s->db)->schema_age);
+    int r = blocking_read(s->db, true, &t, is_old ? LEASE_EXISTS_SQL : HOLDER_AND_STOP_SQL, lease);
 
-    snprintf(sql, sizeof sql, is_old ? LEASE_EXISTS_SQL : HOLDER_AND_STOP_SQL, c->name);
-    int r = blocking_query(db, true, sql, &t, &error);
-
-    if (r == BLOCKING_FAILED && answer_table_missing(error.error))
-        return CLI_OK;
+    if (r != BLOCKING_OK && !answer_table_missing(blocking_error(s->db)->error))
+        return session_fail(s, "cannot read the lease");
     if (r != BLOCKING_OK)
-        return session_print_error("cannot read the lease", r, &error);
-    if (t->rows == 0)
+        blocking_take_error(s->db);
+    if (!t || t->rows == 0)
         return CLI_OK;
     if (is_old)
         return output_fail(CLI_FAILED,
                            "cannot read the lease %s: %s\nrun {init} on a host that has its configuration",
-                           c->name, schema_age_describe(blocking_facts(db), error.text));
+                           lease, schema_age_describe(blocking_facts(s->db), text));
     *m = (struct membership){.exists = true,
                              .held = column_is_true(t, 0),
                              .stopped = column_is_true(t, 2),
@@ -71,21 +71,20 @@ static bool is_candidate(const struct config *c, const struct rows_member *m)
     return takeover_is_ready(&q, m);
 }
 
-int membership_read(struct blocking *db, const struct config *c, struct membership *ret)
+int membership_read(struct session *s, struct membership *ret)
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
-    size_t count = 0;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
 
     *ret = (struct membership){};
-    int r = read_lease(db, c, ret);
+    int r = read_lease(s, ret);
 
     if (r == CLI_OK && ret->exists)
-        r = session_read_members(db, true, c->name, &members, &count);
-    for (size_t i = 0; r == CLI_OK && i < count; i++)
-        if (has_own_name(c, &members[i]))
-            ret->self_unelectable = members[i].member.priority == 0;
+        r = session_read_members(s, true, &members);
+    for (size_t i = 0; r == CLI_OK && i < members.count; i++)
+        if (has_own_name(s->config, &members.list[i]))
+            ret->self_unelectable = members.list[i].member.priority == 0;
         else
-            ret->has_other_members = ret->has_other_members || !has_ended(&members[i]);
+            ret->has_other_members = ret->has_other_members || !has_ended(&members.list[i]);
     return r;
 }
 
@@ -99,15 +98,9 @@ bool membership_retired_here(const struct membership *lease, const struct config
     return lease->retired && strcmp(lease->retired_by, c->member) == 0;
 }
 
-void membership_rows_deinit(struct membership_rows *silent)
-{
-    free(silent->list);
-    *silent = (struct membership_rows){};
-}
-
 typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
 
-static bool heartbeat_is_unchanged(const struct membership_rows *before, const struct lease_member *m)
+static bool heartbeat_is_unchanged(const struct member_rows *before, const struct lease_member *m)
 {
     for (size_t i = 0; i < before->count; i++) {
         const struct lease_member *b = &before->list[i].member;
@@ -121,7 +114,7 @@ static bool heartbeat_is_unchanged(const struct membership_rows *before, const s
 
 /* Counts the members that pass @filter, and whose heartbeat is not the one in @before. */
 static size_t count_new_heartbeats(const struct config *c, member_filter filter,
-                                   const struct membership_rows *now, const struct membership_rows *before)
+                                   const struct member_rows *now, const struct member_rows *before)
 {
     size_t count = 0;
 
@@ -134,122 +127,102 @@ static size_t count_new_heartbeats(const struct config *c, member_filter filter,
  * Watches for a new heartbeat of a member that passes @filter. A write stall silences live members, too. So
  * the silent ones count as dead only if a test write commits.
  */
-static enum liveness watch_members(struct blocking *db, const struct cli_options *o, const struct config *c,
-                                   member_filter filter, struct membership_rows *silent)
+static enum liveness watch_members(struct session *s, member_filter filter, struct member_rows *silent)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows first = {};
-    const struct wait wait = wait_for(lease_timing_peer_timeout_ns(&c->timing), WATCH_STEP_NS);
-    struct blocking_error error = {};
+    _cleanup_(member_rows_deinit) struct member_rows first = {}, now = {};
+    const struct config *c = s->config;
 
-    if (session_read_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
-        return LIVENESS_UNKNOWN;
-    if (count_new_heartbeats(c, filter, &first, silent) == 0)
-        return LIVENESS_NONE_ALIVE;
-    /* Only a read that begins after the deadline proves the silence, so wait_again() does not fit. */
-    for (bool last = false; !last;) {
-        _cleanup_(membership_rows_deinit) struct membership_rows now = {};
-
-        wait_pause(wait.step_ns);
-        last = wait_is_over(&wait);
-        blocking_set_timeout(db, o->timeout_ns);
-        if (session_require_fresh(db, c, ASSUMED_ALIVE_TEXT) != CLI_OK ||
-            session_read_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
+    SESSION_WATCH (watch, s, lease_timing_peer_timeout_ns(&c->timing), WATCH_STEP_NS) {
+        if (!watch.is_first && session_refuse_stall(s, ASSUMED_ALIVE_TEXT) != CLI_OK)
             return LIVENESS_UNKNOWN;
-        if (count_new_heartbeats(c, filter, &now, &first) > 0)
+        if (blocking_has_failed(s->db) || blocking_read_members(s->db, true, c->name, &now) != BLOCKING_OK)
+            continue;
+        if (!watch.is_first && count_new_heartbeats(c, filter, &now, &first) > 0)
             return LIVENESS_ALIVE;
-        if (count_new_heartbeats(c, filter, &now, silent) == 0) /* they have ended meanwhile */
+        if (count_new_heartbeats(c, filter, &now, silent) == 0) /* the others may have ended meanwhile */
             return LIVENESS_NONE_ALIVE;
+        if (watch.is_first)
+            SWAP(first, now);
     }
-    int r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
-
-    if (r != BLOCKING_OK) {
-        session_print_error("a test write failed. " ASSUMED_ALIVE_TEXT, r, &error);
+    if (session_require_reads(s, "cannot read the members") != CLI_OK)
+        return LIVENESS_UNKNOWN;
+    if (blocking_check_replication(s->db, COMMIT_LIMIT_NS) != BLOCKING_OK) {
+        session_fail(s, "a test write failed. " ASSUMED_ALIVE_TEXT);
         return LIVENESS_UNKNOWN;
     }
-    membership_rows_deinit(silent);
-    *silent = first;
-    first.list = NULL;
+    SWAP(*silent, first);
     return LIVENESS_NONE_ALIVE;
 }
 
-enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
-                                          const struct config *c, struct membership_rows *silent)
+enum liveness membership_watch_successors(struct session *s, struct member_rows *silent)
 {
-    return watch_members(db, o, c, is_candidate, silent);
+    return watch_members(s, is_candidate, silent);
 }
 
-enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
-                                        const struct config *c)
+enum liveness membership_watch_own_name(struct session *s)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows silent = {};
+    _cleanup_(member_rows_deinit) struct member_rows silent = {};
 
-    return watch_members(db, o, c, has_own_name, &silent);
+    return watch_members(s, has_own_name, &silent);
 }
 
-enum liveness membership_watch_free_row(struct blocking *db, const struct cli_options *o,
-                                        const struct config *c, struct lease_version *watched)
+static bool is_same_version(const struct lease_version *a, const struct lease_version *b)
 {
-    struct lease_version seen = *watched;
-    struct wait wait = wait_until(0, WATCH_STEP_NS);
+    return a->epoch == b->epoch && a->counter == b->counter;
+}
 
-    for (;; wait_pause(wait.step_ns)) {
-        struct lease_row row;
-        bool over = wait_is_over(&wait); /* before the read, as in watch_members() */
+enum liveness membership_watch_free_row(struct session *s, struct lease_version *watched)
+{
+    const struct config *c = s->config;
+    struct lease_version seen = {};
+    struct lease_row row;
+    bool found = false;
 
-        blocking_set_timeout(db, o->timeout_ns);
-        if (session_read_lease(db, true, c->name, &row) != CLI_OK)
+    SESSION_WATCH (watch, s, lease_timing_watch_ns(c->timing.ttl_ns), WATCH_STEP_NS) {
+        if (blocking_read_lease(s->db, true, c->name, &row, &found) != BLOCKING_OK)
+            continue;
+        if (!found) {
+            output_error("the lease %s is gone from the database: run {init}", c->name);
             return LIVENESS_UNKNOWN;
+        }
         if (row.state != LEASE_ROW_FREE) {
             wait_pause(WATCH_STEP_NS); /* if our own sidecar has taken it, its status shows that by then */
             return LIVENESS_ALIVE;
         }
-        if (row.version.epoch != seen.epoch || row.version.counter != seen.counter) {
-            uint64_t ttl_ns = row.ttl_ms * LEASE_NS_PER_MS;
-
-            ttl_ns = ttl_ns > c->timing.ttl_ns ? ttl_ns : c->timing.ttl_ns;
-            seen = row.version;
-            wait = wait_for(lease_timing_watch_ns(ttl_ns), WATCH_STEP_NS);
-        } else if (over) {
-            *watched = seen;
+        if (is_same_version(&row.version, watched) && is_same_version(&seen, &(struct lease_version){0}))
             return LIVENESS_NONE_ALIVE;
-        }
+        watch.is_first |= !is_same_version(&row.version, &seen);
+        watch.watch_ns = lease_timing_watch_ns(max_u64(row.ttl_ms * LEASE_NS_PER_MS, c->timing.ttl_ns));
+        seen = row.version;
     }
+    if (session_require_reads(s, "cannot read the lease") != CLI_OK)
+        return LIVENESS_UNKNOWN;
+    *watched = seen;
+    return LIVENESS_NONE_ALIVE;
 }
 
-int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
+int membership_retire(struct session *s, bool *ret_retired)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {};
-    char sql[256];
     uint64_t retired = 0;
-    int r = session_open(o, c, true, &db);
+    int r = session_connect(s, SESSION_WRITES);
 
     if (r != CLI_OK)
         return r;
-    snprintf(sql, sizeof sql, RETIRE_SQL, c->name, c->member);
-    r = blocking_call(db, sql, &retired, &error);
+    r = blocking_call(s->db, &retired, RETIRE_SQL, s->config->name, s->config->member);
     *ret_retired = r == BLOCKING_OK && retired;
-    /* Galera also answers OK to a write that it does not replicate (R3). */
-    if (*ret_retired)
-        r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
-    return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot retire the lease", r, &error);
+    if (*ret_retired) /* Galera also answers OK to a write that it does not replicate (R3) */
+        r = blocking_check_replication(s->db, COMMIT_LIMIT_NS);
+    return r == BLOCKING_OK ? CLI_OK : session_fail(s, "cannot retire the lease");
 }
 
-int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
+int membership_revive(struct session *s, bool for_all)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {};
-    char sql[256];
-    int r = session_open(o, c, true, &db), tries = 0;
+    const struct config *c = s->config;
+    int r = session_connect(s, SESSION_WRITES);
 
     if (r != CLI_OK)
         return r;
-    if (for_all)
-        snprintf(sql, sizeof sql, REVIVE_FOR_ALL_SQL, c->name);
-    else
-        snprintf(sql, sizeof sql, REVIVE_FOR_MEMBER_SQL, c->name, c->member);
-    do /* a renewal through another node may conflict */
-        r = blocking_exec(db, sql, NULL, &error);
-    while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
-    return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot revive the lease", r, &error);
+    r = for_all ? blocking_write(s->db, REVIVE_FOR_ALL_SQL, c->name)
+                : blocking_write(s->db, REVIVE_FOR_MEMBER_SQL, c->name, c->member);
+    return r == BLOCKING_OK ? CLI_OK : session_fail(s, "cannot revive the lease");
 }

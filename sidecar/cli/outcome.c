@@ -7,6 +7,8 @@
 
 #include "cli/listing.h"
 #include "cli/membership.h"
+#include "cli/session_wait.h"
+#include "database/blocking/blocking_request.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/request_outcome.h"
 #include "report/handover.h"
@@ -17,15 +19,11 @@
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/macro.h"
-#include "util/wait.h"
 
 #define POLL_NS        (50 * NS_PER_MS)
 #define HISTORY_LAG_NS LEASE_NS_PER_S          /* the history may show a new leader this late */
 #define SETTLE_MIN_NS  (500 * LEASE_NS_PER_MS) /* a process passes its check as soon as it exists */
 #define SETTLE_MAX_NS  LEASE_NS_PER_S          /* for the result of the first check */
-#define QUERY_DIVISOR  3                       /* one query gets a third of the time left */
-#define QUERY_MIN_NS   LEASE_NS_PER_S          /* minimum for one query */
-#define QUERY_MAX_NS   (10 * LEASE_NS_PER_S)   /* maximum for one query */
 
 /* How long to wait for a member to publish why its claim failed. It first runs a rehearsal to find out. */
 #define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S)
@@ -54,31 +52,6 @@ int outcome_print_pending(const struct cli_options *o, uint64_t request)
     return CLI_OK;
 }
 
-/* The node is gone or silent. Connects to another node, which has the same data. */
-static bool reconnect(const struct outcome_wait *w, const char *used)
-{
-    struct cli_options options = *w->options;
-    uint64_t now = clocks_boot_ns();
-
-    if (now >= w->until_ns)
-        return false;
-    options.timeout_ns = min_u64(options.timeout_ns, w->until_ns - now);
-    if (session_reopen(&options, w->config, false, used, w->db) != CLI_OK)
-        return false;
-    blocking_set_timeout(*w->db, w->until_ns - now);
-    return true;
-}
-
-/*
- * One query gets only a part of the time left, so that we can still try another node if this one is silent.
- */
-static uint64_t query_limit_ns(const struct outcome_wait *w)
-{
-    uint64_t share_ns = sub_u64(w->until_ns, clocks_boot_ns()) / QUERY_DIVISOR;
-
-    return max_u64(QUERY_MIN_NS, min_u64(share_ns, QUERY_MAX_NS));
-}
-
 /* A progress line on a terminal, because a stop may take a minute. */
 struct progress {
     uint64_t started_ns; /* 0: not yet */
@@ -96,7 +69,7 @@ static void progress_show(struct progress *p, const struct outcome_wait *w, cons
     p->next_ns = now + LEASE_NS_PER_S;
     fprintf(stderr, "\rstopping the controller on %s: %llu s of at most %llu s\033[K", member,
             (unsigned long long)((now - p->started_ns) / LEASE_NS_PER_S),
-            (unsigned long long)(session_stop_time_ns(w->config) / LEASE_NS_PER_S));
+            (unsigned long long)(session_stop_time_ns(w->session) / LEASE_NS_PER_S));
     fflush(stderr);
 }
 
@@ -152,37 +125,20 @@ bool start_has_settled(const struct config *c, const struct rows_member *members
 
 enum awaited { AWAITED_UNREADABLE, AWAITED_LEADER_OR_NONE, AWAITED_FAILED_START };
 
-/* Gets only a share of the time, like each other query here. */
-static int read_members(const struct outcome_wait *w, struct membership_rows *ret,
-                        struct blocking_error *ret_error)
-{
-    uint64_t end_ns = clocks_boot_ns() + blocking_time_left_ns(*w->db);
-
-    blocking_set_timeout(*w->db, query_limit_ns(w));
-    int r = blocking_read_members(*w->db, false, w->config->name, &ret->list, &ret->count, ret_error);
-
-    blocking_set_timeout(*w->db, clocks_until_ns(end_ns));
-    return r;
-}
-
 /* Waits until a member leads, or a start has failed. Prints that failure. */
 static enum awaited await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
-    const struct wait wait = wait_until(w->until_ns, POLL_NS);
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct session *s = w->session;
     uint64_t leads_since_ns = 0;
+    bool is_read = false;
 
-    for (;;) {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
-        struct blocking_error error = {};
-        int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, &error);
-
-        if (r != 0 && !reconnect(w, error.endpoint))
-            return AWAITED_UNREADABLE;
-        if (r != 0) {
-            wait_pause(POLL_NS); /* the new connection gets a try, also after the deadline */
+    SESSION_WAIT (wait, s, w->until_ns, POLL_NS) {
+        is_read = blocking_read_successor(s->db, w->request_id, ret) == BLOCKING_OK;
+        if (!is_read)
             continue;
-        }
-        r = read_members(w, &members, &error);
+        /* Without the members, a leader counts after the longest time for its start to settle. */
+        blocking_read_members(s->db, false, s->config->name, &members);
         const struct rows_member *failed =
             ret->from_epoch_known ? start_find_failed(members.list, members.count, ret->from_epoch) : NULL;
 
@@ -191,28 +147,23 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
             start_print_failure(failed);
             return AWAITED_FAILED_START;
         }
-        bool leads =
-            ret->member[0] &&
-            start_has_settled(w->config, members.list, members.count, ret->member, &leads_since_ns) &&
-            (ret->in_history || clocks_boot_ns() >= leads_since_ns + HISTORY_LAG_NS);
-
-        if (!leads && wait_again(&wait))
-            continue;
-        if (r != 0)
-            session_print_error("warning: cannot read whether a start has failed", r, &error);
-        return AWAITED_LEADER_OR_NONE;
+        if (ret->member[0] &&
+            start_has_settled(s->config, members.list, members.count, ret->member, &leads_since_ns) &&
+            (ret->in_history || clocks_boot_ns() >= leads_since_ns + HISTORY_LAG_NS))
+            break;
     }
+    if (blocking_error(s->db)->result != BLOCKING_OK)
+        session_fail(s,
+                     is_read ? "warning: cannot read whether a start has failed" : "cannot read who leads");
+    return is_read ? AWAITED_LEADER_OR_NONE : AWAITED_UNREADABLE;
 }
 
-static void read_downtime(const struct outcome_wait *w, const char *previous, struct blocking_successor *s)
+static void read_downtime(struct session *s, const char *previous, struct blocking_successor *next)
 {
-    const struct rows_outage outage = {previous, s->member, s->from_epoch, s->epoch};
-    struct blocking_error error = {};
-    int r =
-        blocking_read_downtime(*w->db, w->config->name, &outage, query_limit_ns(w), &s->downtime_ms, &error);
+    const struct rows_outage outage = {previous, next->member, next->from_epoch, next->epoch};
 
-    if (r != BLOCKING_OK)
-        session_print_error("warning: cannot read the downtime", r, &error);
+    if (blocking_read_downtime(s->db, s->config->name, &outage, &next->downtime_ms) != BLOCKING_OK)
+        session_fail(s, "warning: cannot read the downtime");
 }
 
 /* False: the start has failed. */
@@ -231,14 +182,14 @@ static bool await_and_print_successor(const struct outcome_wait *w, const char *
     }
     if (!ret->member[0]) {
         output_error("%sno new leader is seen yet: {list} will show the new leader", stopped);
-        successor_explain_none(*w->db, w->config);
+        successor_explain_none(w->session);
         return true;
     }
     /* A gap longer than the time since the request means that the hosts' clocks differ too much. */
     ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->requested_ns) / LEASE_NS_PER_MS;
     if (previous[0])
-        read_downtime(w, previous, ret);
-    if (!w->options->json)
+        read_downtime(w->session, previous, ret);
+    if (!w->session->options->json)
         successor_print(ret, previous);
     return true;
 }
@@ -247,12 +198,12 @@ static bool await_and_print_successor(const struct outcome_wait *w, const char *
 static int handover_exit_code(const struct outcome_wait *w, const char *previous,
                               const struct blocking_successor *s)
 {
-    const char *to = w->options->to_member;
+    const char *to = w->session->options->to_member;
 
     if (!s->member[0])
         return previous[0] ? CLI_OK : CLI_NO_LEADER; /* the lease was free, and still is */
     if (to && strcmp(s->member, to) != 0)
-        successor_explain_miss(*w->db, w->config, s, to);
+        successor_explain_miss(w->session, s, to);
     return CLI_OK;
 }
 
@@ -275,7 +226,7 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
     struct blocking_successor successor = {};
     int r = CLI_OK;
 
-    if (!w->options->json) {
+    if (!w->session->options->json) {
         printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome->text);
         fflush(stdout); /* the rest may take a while */
     }
@@ -284,7 +235,7 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
     bool start_failed =
         done && w->action->stops_controller && !await_and_print_successor(w, claimed_by, &successor);
 
-    if (w->options->json)
+    if (w->session->options->json)
         r = print_json(w->request_id, claimed_by, outcome,
                        done && w->action->stops_controller ? &successor : NULL);
     if (start_failed)
@@ -298,37 +249,30 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
 
 int outcome_await(const struct outcome_wait *w)
 {
-    char claimed_by[ROWS_TEXT_MAX + 1];
-    struct request_outcome outcome;
-    struct blocking_error error = {};
+    struct session *s = w->session;
+    struct request_state request = {};
     struct progress progress = {};
-    const struct wait wait = wait_until(w->until_ns, POLL_NS);
 
-    for (;;) {
-        int r = blocking_read_outcome(*w->db, w->request_id, query_limit_ns(w), claimed_by, &outcome, &error);
-
-        if (r == 0 && outcome.standing == OUTCOME_OPEN && !wait_is_over(&wait)) {
-            progress_show(&progress, w, claimed_by);
-            if (wait_again(&wait))
-                continue;
-        }
-        progress_clear(&progress);
-        if (r != 0) {
-            wait_pause(POLL_NS);
-            /* This node may not have applied the request yet. In that case, stay on it and retry. */
-            if (r == BLOCKING_MALFORMED ? !wait_is_over(&wait) : reconnect(w, error.endpoint))
-                continue;
-            session_print_error(advise("the request is written and stays; {history} will show its outcome. "
-                                       "Cannot read the outcome now"),
-                                r, &error);
-            return CLI_TIMEOUT; /* not a failure: it may happen yet */
-        }
-        if (outcome.standing != OUTCOME_OPEN)
-            return print_outcome(w, claimed_by, &outcome);
-        return output_fail(CLI_TIMEOUT, "%s within the time limit; the request stays",
-                           claimed_by[0] ? "the leader has started but not finished"
-                                         : "no leader took the request");
+    SESSION_WAIT (wait, s, w->until_ns, POLL_NS) {
+        if (blocking_read_request(s->db, w->request_id, &request) != BLOCKING_OK)
+            continue;
+        if (request.outcome.standing != OUTCOME_OPEN)
+            break;
+        progress_show(&progress, w, request.claimed_by);
     }
+    progress_clear(&progress);
+    if (!request.found) {
+        blocking_refuse_answer(s->db); /* unless the read has failed, this node has not applied the request */
+        session_fail(
+            s, advise("the request is written and stays; {history} will show its outcome. Cannot read the "
+                      "outcome now"));
+        return CLI_TIMEOUT; /* not a failure: it may happen yet */
+    }
+    if (request.outcome.standing != OUTCOME_OPEN)
+        return print_outcome(w, request.claimed_by, &request.outcome);
+    return output_fail(CLI_TIMEOUT, "%s within the time limit; the request stays",
+                       request.claimed_by[0] ? "the leader has started but not finished"
+                                             : "no leader took the request");
 }
 
 /* ---------------------------------------------------------------- the next leader */
@@ -416,63 +360,63 @@ static void warn_about_no_candidate(const struct listing *l)
     print_reasons(l, l->row->holder);
 }
 
-bool successor_await_candidate(struct blocking *db, const struct config *c, const struct lease_row *row,
-                               const struct cli_options *o)
+/* False: the read has failed. @l borrows @members. */
+static bool read_listing(struct session *s, struct member_rows *members, struct listing *l)
 {
-    uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_LAG_NS;
-    const struct wait wait = wait_for(min_u64(wait_ns, o->timeout_ns / 4), POLL_NS);
-    struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
-    bool watched = false;
+    int r = blocking_read_members(s->db, false, l->lease, members);
 
-    for (;;) {
-        _cleanup_(freep) struct rows_member *members = NULL;
-        struct blocking_error error = {};
-
-        if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
-            return !o->all;
-        listing.members = members;
-        if (has_successor(&listing, o, OCCASION_AT_ONCE))
-            return true;
-        /* The previous leader shows whether it is eligible once it has seen the current epoch. */
-        if (has_successor(&listing, o, OCCASION_STEP_DOWN) && wait_again(&wait))
-            continue;
-        if (o->to_member)
-            return true;
-        /* Watch the heartbeats once, so that the warning can give each live member's reason. */
-        if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) {
-            watched = true;
-            wait_pause(POLL_NS);
-            continue;
-        }
-        /* Warn only if the leader is seen. In a write stall all members look silent. */
-        if (o->all)
-            print_reasons(&listing, row->holder);
-        else if (listing_has_leader(&listing))
-            warn_about_no_candidate(&listing);
-        return !o->all;
-    }
+    l->members = members->list;
+    l->count = members->count;
+    return r == BLOCKING_OK;
 }
 
-void successor_explain_none(struct blocking *db, const struct config *c)
+static struct listing listing_of(const struct config *c, const struct lease_row *row)
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct lease_row row;
-    size_t count = 0;
+    return (struct listing){.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
+}
 
-    /* Our observations of the heartbeats date from before the wait for a leader, so refresh them. */
-    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
-                            lease_timing_slowest_renew_ns(&c->timing));
-    freshness_watch(db, c->name, blocking_time_left_ns(db) / 2);
-    if (session_read_lease(db, false, c->name, &row) != CLI_OK ||
-        session_read_members(db, false, c->name, &members, &count) != CLI_OK)
+bool successor_await_candidate(struct session *s, const struct lease_row *row)
+{
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    const struct cli_options *o = s->options;
+    uint64_t wait_ns = min_u64(2 * s->config->timing.poll_ns + HEARTBEAT_LAG_NS, s->limit_ns / 4);
+    struct listing listing = listing_of(s->config, row);
+
+    /* The previous leader shows whether it is eligible once it has seen the current epoch. */
+    SESSION_WAIT (wait, s, clocks_boot_ns() + wait_ns, POLL_NS)
+        if (read_listing(s, &members, &listing) &&
+            (has_successor(&listing, o, OCCASION_AT_ONCE) || !has_successor(&listing, o, OCCASION_STEP_DOWN)))
+            break;
+    if (blocking_has_failed(s->db))
+        return !o->all;
+    /* Watch the heartbeats once, so that the warning can give each live member's reason. */
+    if (!has_successor(&listing, o, OCCASION_AT_ONCE) && !o->to_member &&
+        freshness_watch(s->db, listing.lease, s->limit_ns / 4) && !read_listing(s, &members, &listing))
+        return !o->all;
+    if (has_successor(&listing, o, OCCASION_AT_ONCE) || o->to_member)
+        return true;
+    /* Warn only if the leader is seen. In a write stall all members look silent. */
+    if (o->all)
+        print_reasons(&listing, row->holder);
+    else if (listing_has_leader(&listing))
+        warn_about_no_candidate(&listing);
+    return !o->all;
+}
+
+void successor_explain_none(struct session *s)
+{
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct lease_row row = {};
+    struct listing listing = listing_of(s->config, &row);
+
+    session_load_sightings(s); /* ours date from before the wait for a leader */
+    freshness_watch(s->db, listing.lease, blocking_time_left_ns(s->db) / 2);
+    if (session_read_lease(s, false, &row) != CLI_OK)
         return;
-    const struct listing listing = {.lease = c->name,
-                                    .row = &row,
-                                    .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
-                                    .members = members,
-                                    .count = count};
-
-    print_reasons(&listing, "");
+    if (read_listing(s, &members, &listing))
+        print_reasons(&listing, "");
+    if (blocking_error(s->db)->result != BLOCKING_OK)
+        session_fail(s, "cannot read the members");
 }
 
 /* NULL: the member's row shows no cause. */
@@ -490,30 +434,26 @@ static const char *find_cause(const struct rows_member *m, char buf[static TAKEO
     return answer == TAKEOVER_READY ? NULL : takeover_describe(answer, m, buf);
 }
 
-void successor_explain_miss(struct blocking *db, const struct config *c, const struct blocking_successor *s,
-                            const char *target)
+void successor_explain_miss(struct session *s, const struct blocking_successor *next, const char *target)
 {
-    const struct wait wait =
-        wait_within(db ? min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(db) / 2) : 0, 4 * POLL_NS);
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    uint64_t wait_ns = min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(s->db) / 2);
     char text[TAKEOVER_TEXT_SIZE];
+    const char *cause = NULL;
 
-    for (bool has_time = !wait_is_over(&wait); has_time; has_time = wait_again(&wait)) {
-        _cleanup_(freep) struct rows_member *members = NULL;
-        struct blocking_error error = {};
-        const char *cause = NULL;
-        size_t count = 0;
-
-        if (blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
+    SESSION_WAIT (wait, s, clocks_boot_ns() + wait_ns, 4 * POLL_NS) {
+        blocking_read_members(s->db, false, s->config->name, &members);
+        for (size_t i = 0; i < members.count; i++)
+            if (strcmp(members.list[i].member.name, target) == 0)
+                cause = find_cause(&members.list[i], text);
+        if (cause)
             break;
-        for (size_t i = 0; i < count; i++)
-            if (strcmp(members[i].member.name, target) == 0)
-                cause = find_cause(&members[i], text);
-        if (cause) {
-            output_error("%s leads, not %s: %s", s->member, target, cause);
-            return;
-        }
     }
-    output_error(
-        "%s leads, not %s: It did not take over in time, and no cause is known here. Run {status} there",
-        s->member, target);
+    session_require_reads(s, "warning: cannot read the members");
+    if (cause)
+        output_error("%s leads, not %s: %s", next->member, target, cause);
+    else
+        output_error(
+            "%s leads, not %s: It did not take over in time, and no cause is known here. Run {status} there",
+            next->member, target);
 }

@@ -1,14 +1,13 @@
 #pragma once
-/* Waits for the outcome of a request and prints it. Moves to another endpoint if one stops answering. */
+/* Waits for the outcome of a request and prints it.  */
 #include <jansson.h>
 #include <stdint.h>
 
-#include "cli/cli.h"
+#include "cli/session.h"
+#include "database/blocking/blocking_request.h"
 
 struct outcome_wait {
-    const struct cli_options *options;
-    struct config *config; /* not const: a reconnect reorders the endpoints */
-    struct blocking **db;
+    struct session *session;
     uint64_t request_id;
     uint64_t requested_ns, until_ns;  /* CLOCK_BOOTTIME */
     const struct action_spec *action; /* if it stops the controller, also wait for the next leader */
@@ -43,8 +42,7 @@ bool start_has_settled(const struct config *config, const struct rows_member *me
  * other member can lead. That is no refusal: a step-down is also a way to restart the controller. With
  * --all it is one: then this returns false, after the members' reasons.
  */
-bool successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
-                               const struct cli_options *options);
+bool successor_await_candidate(struct session *session, const struct lease_row *row);
 
 /* One line on stdout. @previous: the previous leader. */
 void successor_print(const struct blocking_successor *successor, const char *previous);
@@ -53,8 +51,8 @@ void successor_print(const struct blocking_successor *successor, const char *pre
 int successor_add_json(const struct blocking_successor *successor, json_t *object);
 
 /* On stderr, with a line for each live member. */
-void successor_explain_none(struct blocking *db, const struct config *config);
+void successor_explain_none(struct session *session);
 
 /* On stderr: why @successor leads, and not @target. */
-void successor_explain_miss(struct blocking *db, const struct config *config,
-                            const struct blocking_successor *successor, const char *target);
+void successor_explain_miss(struct session *session, const struct blocking_successor *successor,
+                            const char *target);

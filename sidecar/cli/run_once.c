@@ -18,6 +18,7 @@
 #include "controller/once.h"
 #include "daemon/controller/once.h"
 #include "daemon/daemon.h"
+#include "database/blocking/blocking_request.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -29,8 +30,9 @@
 #define FORGET_TIMEOUT_NS (2 * NS_PER_S)
 
 struct front {
-    struct cli_options options;
-    struct config config;
+    struct session *session;
+    const struct cli_options *options;
+    struct config *config;
     struct once_order order;
     int signals, log;
     int listener;    /* -1: no start can follow */
@@ -46,16 +48,15 @@ struct front {
 
 static int verify_lease(const struct front *f)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    const struct config *c = &f->config;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct session *s = f->session;
+    const struct config *c = f->config;
     struct membership lease = {};
     struct lease_row row;
-    int r = session_open_and_read_lease(&f->options, c, false, false, &db, &row)
-        ?: membership_read(db, c, &lease)
-        ?: session_read_members(db, false, c->name, &members.list, &members.count);
+    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, false, &row) ?: membership_read(s, &lease) ?: session_read_members(s, false, &members);
     const struct rows_member *other = once_find_other_kind(members.list, members.count);
 
+    blocking_disconnect(s->db);
     if (r != CLI_OK)
         return r;
     if (other || lease.retired)
@@ -71,14 +72,12 @@ static int verify_lease(const struct front *f)
 }
 
 /* Each container has a new host name, so the members would pile up. A row that stays does no other harm. */
-static void forget_member(struct front *f)
+static void forget_member(struct session *s)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-
-    f->options.timeout_ns = FORGET_TIMEOUT_NS;
-    if (freopen("/dev/null", "w", stderr) && session_open(&f->options, &f->config, true, &db) == CLI_OK)
-        blocking_forget_member(db, f->config.name, f->config.member, "its command has ended",
-                               &(struct blocking_error){});
+    s->limit_ns = FORGET_TIMEOUT_NS;
+    if (freopen("/dev/null", "w", stderr) && session_connect(s, SESSION_WRITES) == CLI_OK)
+        (void)blocking_forget_member(s->db, s->config->name, s->config->member, "its command has ended");
+    blocking_disconnect(s->db);
 }
 
 /* Its log goes through a pipe, because the sidecar makes stderr non-blocking, for all who share it. */
@@ -89,7 +88,7 @@ static void forget_member(struct front *f)
     close(f->listener);
     close(f->log);
     f->is_watched = isatty(STDERR_FILENO); /* cron would mail each line */
-    f->options.timeout_ns = VERIFY_TIMEOUT_NS;
+    f->session->limit_ns = VERIFY_TIMEOUT_NS;
     unsetenv("NOTIFY_SOCKET");
     setsid();
     signal(SIGTERM, SIG_DFL);
@@ -98,10 +97,10 @@ static void forget_member(struct front *f)
     if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != front || dup2(log, STDERR_FILENO) < 0 ||
         !freopen("/dev/null", "r", stdin) || !freopen("/dev/null", "w", stdout) || verify_lease(f) != CLI_OK)
         _exit(EXIT_RUN_FAILED);
-    int code = daemon_run(&f->config, f->options.trace);
+    int code = daemon_run(f->config, f->options->trace);
 
     if (code == 0)
-        forget_member(f);
+        forget_member(f->session);
     _exit(code);
 }
 
@@ -177,12 +176,12 @@ static int make_order(struct front *f)
 
     *order = (struct once_order){{STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO, open(".", O_PATH | O_CLOEXEC),
                                   memfd_create("words", MFD_CLOEXEC)},
-                                 f->options.word_count,
+                                 f->options->word_count,
                                  umask(0)};
     umask(order->umask);
     if (order->fds[ONCE_FD_DIRECTORY] < 0 || order->fds[ONCE_FD_WORDS] < 0)
         return -errno;
-    return add_words(order->fds[ONCE_FD_WORDS], f->options.words, f->options.word_count)
+    return add_words(order->fds[ONCE_FD_WORDS], f->options->words, f->options->word_count)
                ?: add_words(order->fds[ONCE_FD_WORDS], environ, SIZE_MAX);
 }
 
@@ -203,7 +202,7 @@ static int claim_shared_base(const struct config *c)
 /* The sidecar inherits the lock. -EINTR: we were told to end. */
 static int await_other_runs(struct front *f)
 {
-    const struct config *c = &f->config;
+    const struct config *c = f->config;
     int r = claim_shared_base(c) ?: fsio_mkdir_p(c->state_dir, 0700) ?: fsio_mkdir_public(c->run_dir);
     int lock =
         r < 0 ? -1
@@ -229,7 +228,7 @@ static int start_sidecar(struct front *f)
     pid_t self = getpid();
     int log[2];
 
-    f->listener = once_listen(f->config.run_dir);
+    f->listener = once_listen(f->config->run_dir);
     if (f->listener < 0)
         return f->listener;
     if (pipe2(log, O_CLOEXEC) < 0 || fcntl(log[0], F_SETFL, O_NONBLOCK) < 0)
@@ -290,8 +289,8 @@ static void serve(struct front *f)
     if (f->runner < 0)
         return;
     /* The sidecar has died. Its guardian may have died with it. */
-    controller_kill_wait(&(struct controller_ref){.run_dir = f->config.run_dir},
-                         f->config.timing.kill_budget_ns);
+    controller_kill_wait(&(struct controller_ref){.run_dir = f->config->run_dir},
+                         f->config->timing.kill_budget_ns);
     take_result(f);
     f->result.was_stopped = true;
 }
@@ -311,13 +310,16 @@ static int choose_exit_code(const struct front *f)
         RUN_ONCE_LEASE_LOST,
         "the command was %s, because this host has lost or given up the lease %s. It is not started again\n"
         "{history} shows why",
-        f->has_result ? "stopped" : "killed", f->config.name);
+        f->has_result ? "stopped" : "killed", f->config->name);
 }
 
 /* ---------------------------------------------------------------- the verb */
 
-static int load_config(const struct cli_options *o, struct config *ret)
+static int load_config(struct session *s)
 {
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
+
     if (o->word_count == 0)
         return output_verb_fail(CLI_USAGE, "run", "the COMMAND after -- is missing");
     if (o->check_config || o->print_config || o->json)
@@ -326,33 +328,33 @@ static int load_config(const struct cli_options *o, struct config *ret)
     if (!o->config_path[0])
         return output_verb_fail(CLI_USAGE, "run",
                                 "name the command's lease with --lease NAME or --config FILE");
-    int r = session_load_config(o, true, ret);
+    int r = session_load(s, true);
 
-    if (r != CLI_OK || config_driver(ret)->starts_once)
+    if (r != CLI_OK || config_driver(c)->starts_once)
         return r;
     return output_fail(CLI_USAGE,
                        "%s gives the lease %s a controller, so the command was not started\n"
                        "copy that file without its controller, give the copy another name = "
                        "\"...\", and run init for it",
-                       ret->file, ret->name);
+                       c->file, c->name);
 }
 
-int run_once(const struct cli_options *o)
+int run_once(struct session *s)
 {
-    static struct front f = {.listener = -1, .runner = -1};
+    struct front f = {.session = s, .options = s->options, .config = s->config, .listener = -1, .runner = -1};
 
     for (int fd = 0; fd <= STDERR_FILENO; fd++) /* else the command would get one of our files */
         if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) < 0)
             return RUN_ONCE_NOT_STARTED;
-    f.options = *o;
+
     f.signals = open_signals();
-    if (load_config(o, &f.config) != CLI_OK)
+    if (load_config(s) != CLI_OK)
         return RUN_ONCE_NOT_STARTED;
     int r = f.signals < 0 ? -EMFILE : await_other_runs(&f);
 
     if (r < 0 && r != -EINTR)
         output_error("cannot use %s or %s: %s\nset state_dir and run_dir to directories of your own",
-                     f.config.state_dir, f.config.run_dir, strerror(-r));
+                     f.config->state_dir, f.config->run_dir, strerror(-r));
     if (r == 0 && (r = make_order(&f) ?: start_sidecar(&f)) < 0)
         output_error("cannot start the sidecar: %s", strerror(-r));
     if (r == 0)

@@ -1,12 +1,13 @@
 #include "cli/running_job.h"
 
+#include "cli/session_wait.h"
 #include "cli/terminal.h"
 #include "database/sql/timer.h"
 #include "util/cleanup.h"
 #include "util/format.h"
-#include "util/wait.h"
 
-#define POLL_NS (250 * NS_PER_MS)
+#define POLL_NS      (250 * NS_PER_MS)
+#define UNKNOWN_TEXT "cannot tell whether a job runs"
 
 struct running_job {
     bool exists;
@@ -15,51 +16,57 @@ struct running_job {
     char member[LEASE_NAME_MAX + 1];
 };
 
-/* CLI_OK, or an exit code after a line on stderr. */
-static int find_job(struct blocking *db, const char *lease, struct running_job *ret)
+/* After a read of the @row. */
+static void find_job(struct session *s, const struct lease_row *row, struct running_job *ret)
 {
-    struct lease_row row;
-    int r = session_read_lease(db, true, lease, &row);
-
-    if (r != CLI_OK)
-        return r;
-    _cleanup_(table_freep) struct table *timers = blocking_query_or_null(db, TIMER_READ_SQL, lease);
+    _cleanup_(table_freep) struct table *timers =
+        blocking_query_or_null(s->db, TIMER_READ_SQL, s->config->name);
 
     ret->is_known = timers != NULL;
-    ret->exists = row.state != LEASE_ROW_FREE && timer_find_running(timers, row.version.epoch, &ret->timer);
-    strcpy(ret->member, row.holder);
-    return session_require_reads(db, "cannot tell whether a job runs");
+    ret->exists = row->state != LEASE_ROW_FREE && timer_find_running(timers, row->version.epoch, &ret->timer);
+    strcpy(ret->member, row->holder);
 }
 
-static int await_end(struct blocking *db, const struct cli_options *o, const char *lease,
-                     struct running_job *job)
+static int await_end(struct session *s, const char *name)
 {
-    const struct wait wait =
-        o->timeout_given ? wait_within(o->timeout_ns, POLL_NS) : wait_until(UINT64_MAX, POLL_NS);
-    int r = CLI_OK;
+    struct running_job job;
+    struct lease_row row;
+    bool found = false;
 
-    while (r == CLI_OK && job->exists) {
-        if (!wait_again(&wait))
-            return output_fail(CLI_FAILED, "the job %s still runs. No request was written", job->timer.job);
-        blocking_set_timeout(db, o->timeout_ns);
-        r = find_job(db, lease, job);
+    SESSION_WAIT (wait, s, s->options->timeout_given ? clocks_boot_ns() + s->limit_ns : UINT64_MAX, POLL_NS) {
+        if (blocking_read_lease(s->db, true, s->config->name, &row, &found) != BLOCKING_OK)
+            continue;
+        if (!found)
+            return CLI_OK; /* the verb's next read reports that */
+        find_job(s, &row, &job);
+        if (!job.exists && !blocking_has_failed(s->db))
+            return CLI_OK;
     }
-    return r == CLI_OK ? r : output_fail(r, "no request was written");
+    int r = session_require_reads(s, UNKNOWN_TEXT);
+
+    return r != CLI_OK ? output_fail(r, "no request was written")
+                       : output_fail(CLI_FAILED, "the job %s still runs. No request was written", name);
 }
 
-int running_job_respect(const struct cli_options *o, const struct config *c)
+int running_job_respect(struct session *s)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
+    struct lease_row row;
     struct running_job job = {};
     char began[FORMAT_TIME_SIZE];
 
     if (!config_has_timer(c))
         return CLI_OK;
-    int r = session_open_current(o, c, &db);
+    int r = session_connect(s, SESSION_CURRENT);
 
     if (r != CLI_OK)
         return r;
-    r = find_job(db, c->name, &job);
+    r = session_read_lease(s, true, &row);
+    if (r == CLI_OK) {
+        find_job(s, &row, &job);
+        r = session_require_reads(s, UNKNOWN_TEXT);
+    }
     if (r == CLI_OK && o->after_job && !job.is_known)
         return output_fail(CLI_FAILED,
                            "this schema does not show whether a job runs. No request was written\n"
@@ -70,7 +77,7 @@ int running_job_respect(const struct cli_options *o, const struct config *c)
     if (o->after_job) {
         output_error("waiting for the job %s, which runs on %s since %s (UTC)", job.timer.job, job.member,
                      began);
-        return await_end(db, o, c->name, &job);
+        return await_end(s, job.timer.job);
     }
     output_error("warning: the job %s runs on %s since %s (UTC). Unless it ends shortly before stop_timeout, "
                  "which is %s, it is killed, and not repeated\n"

@@ -1,9 +1,9 @@
 #pragma once
 /* R37.6: what a verb that stops the controller does about a job that a timer has started. */
-#include "cli/cli.h"
+#include "cli/session.h"
 
 /*
  * Call before the request is filed. Names a running job. With --after-job it then waits for its end, and
  * otherwise it asks on a terminal. Returns CLI_OK to go on, or an exit code after a line on stderr.
  */
-int running_job_respect(const struct cli_options *options, const struct config *config);
+int running_job_respect(struct session *session);

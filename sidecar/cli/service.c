@@ -33,18 +33,19 @@ int service_require_root(const struct cli_options *o)
     return CLI_OK;
 }
 
-int service_load_config(const struct cli_options *o, bool verify, struct config *ret)
+int service_load_config(struct session *s, bool verify)
 {
+    const struct cli_options *o = s->options;
     char path[CONFIG_PATH_MAX];
-    int r = session_load_config(o, verify, ret);
+    int r = session_load(s, verify);
 
     if (r != CLI_OK)
         return r;
-    snprintf(path, sizeof path, SERVICE_CONFIG_DIR "%s.conf", ret->name);
+    snprintf(path, sizeof path, SERVICE_CONFIG_DIR "%s.conf", s->config->name);
     if (strcmp(path, o->config_path) != 0)
         return output_fail(CLI_USAGE,
                            "the sidecar of lease %s reads %s, not %s: move the configuration there",
-                           ret->name, path, o->config_path);
+                           s->config->name, path, o->config_path);
     return service_require_root(o);
 }
 

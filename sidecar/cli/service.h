@@ -1,6 +1,6 @@
 #pragma once
 /* The sidecar's systemd service, galera-lease@NAME.service. */
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "config/config.h"
 
 #define SERVICE_CONFIG_DIR ADVICE_CONFIG_DIR
@@ -19,7 +19,7 @@ int service_write_file(const char *path, const char *text, unsigned mode);
 int service_require_root(const struct cli_options *options);
 
 /* Loads the configuration that the service reads. CLI_OK, or an exit code after a line on stderr. */
-int service_load_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
+int service_load_config(struct session *session, bool verify_hooks);
 
 /* If systemd does not answer, the service counts as disabled and stopped. */
 struct service service_read(const struct config *config);

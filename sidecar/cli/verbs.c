@@ -4,7 +4,9 @@
 
 #include "cli/all_leases.h"
 #include "cli/arguments.h"
+#include "cli/config_path.h"
 #include "cli/run_once.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
 #include "database/selftest/selftest.h"
 #include "lease/core/lease.h"
@@ -13,7 +15,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/spelling.h"
-#include "util/unreadable.h"
+
 #include "util/wordlist.h"
 
 #define CONFIG_FLAGS "config lease "
@@ -23,9 +25,9 @@
 #define ADMIN_FLAGS  "socket user password-file "
 #define INIT_FLAGS   ADMIN_FLAGS "account-host change-password accept-cluster replicas-ready yes "
 
-static int verb_version(const struct cli_options *o)
+static int verb_version(struct session *s)
 {
-    if (o->json)
+    if (s->options->json)
         printf("{\"version\": \"%s\"}\n", build_version);
     else
         printf("galera-lease %s\n", build_version);
@@ -236,7 +238,7 @@ static void choose_config(const struct cli_verb *v, struct cli_options *o)
 {
     if (!o->all && !o->config_path[0] && wordlist_has(v->flags, "config") && !cli_describes_lease(o) &&
         !o->has_command)
-        strcpy(o->config_path, session_default_config());
+        config_path_find_default(o->config_path);
     if (o->config_path[0])
         advice_set_config(o->config_path);
 }
@@ -246,7 +248,7 @@ static int run_verb(const struct cli_verb *v, const struct cli_options *o)
 {
     bool is_request =
         v->run == verb_request || v->run == verb_stop || v->run == verb_start || v->run == verb_forget;
-    int r = v->run(o);
+    int r = session_run(v->run, o);
 
     if (o->json && is_request && (r == CLI_FAILED || r == CLI_NO_LEADER))
         output_refusal_as_json();
@@ -289,14 +291,10 @@ int cli_main(int argc, char *argv[])
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
         return o.has_command ? RUN_ONCE_NOT_STARTED : v->usage_exit_code ?: r;
-    if (v->run != verb_run || o.check_config)
-        unreadable_keep_notes();
-    else
+    if (v->run == verb_run && !o.check_config)
         terminal_end();
     if (o.json || o.print_sql || v->run == verb_replay)
         terminal_pass_stdout();
     choose_config(v, &o);
-    r = flush_output(o.all ? all_leases_run(v, &o) : run_verb(v, &o));
-    session_warn_of_unreadable_files();
-    return r;
+    return flush_output(o.all ? all_leases_run(v, &o) : run_verb(v, &o));
 }

@@ -6,6 +6,13 @@
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
 
+#define SWAP(a, b)                                                                                           \
+    do {                                                                                                     \
+        typeof(a) swapped_ = (a);                                                                            \
+        (a) = (b);                                                                                           \
+        (b) = swapped_;                                                                                      \
+    } while (0)
+
 static inline uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;

@@ -2,7 +2,8 @@
 /*
  * The local files that a verb of the command line, such as `enable`, could not read. Much code treats an
  * unreadable file as missing, which could lead to a wrong result. So the functions of fsio.h note each such
- * file here, and the verb checks the notes before it acts or reports. The sidecar keeps no notes.
+ * file in the list of the verb's session, and the verb checks it before it acts or reports. The sidecar keeps
+ * no notes.
  */
 #include <stddef.h>
 
@@ -17,8 +18,8 @@ struct unreadable_list {
     } list[UNREADABLE_MAX];
 };
 
-/* Turns the notes on. Call it before the first thread starts. */
-void unreadable_keep_notes(void);
+/* From now on the notes go to @list. NULL: none are kept. Returns the previous list. */
+struct unreadable_list *unreadable_keep_notes(struct unreadable_list *list);
 
 /* Ignores an @error that says "there is no such file". Leaves errno alone. */
 void unreadable_note(const char *path, int error);

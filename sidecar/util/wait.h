@@ -1,6 +1,6 @@
 #pragma once
 /*
- * How a verb waits. It blocks, so the sidecar's loop must not use it.
+ * How a verb waits for something on this host. It blocks, so the sidecar's loop must not use it.
  *
  *     struct wait wait = wait_for(limit_ns, POLL_NS);
  *
@@ -16,15 +16,11 @@
 struct wait {
     uint64_t until_ns; /* the deadline, on clocks_boot_ns(). The caller may move it */
     uint64_t step_ns;  /* the pause between two tries */
-    bool strict;       /* see wait_within() */
 };
 
-/* A try follows each pause. So the last one may begin up to one step after the deadline. */
+/* The last pause ends at the deadline, and a try follows it. */
 struct wait wait_for(uint64_t limit_ns, uint64_t step_ns);
 struct wait wait_until(uint64_t until_ns, uint64_t step_ns);
-
-/* No further try begins after the deadline. */
-struct wait wait_within(uint64_t limit_ns, uint64_t step_ns);
 
 /* Pauses before the next try. False: the time is over, so do not try again. */
 bool wait_again(const struct wait *wait);

@@ -65,7 +65,10 @@ unit_tests = {
   'sandbox': {'deps': [cli_dep]},
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
-  'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
+  'session': {'deps': [cli_dep], 'link_args': [
+    '-Wl,--wrap=blocking_read_lease,--wrap=blocking_connect,--wrap=blocking_disconnect',
+    '-Wl,--wrap=blocking_is_connected,--wrap=blocking_endpoint',
+    '-Wl,--wrap=clocks_boot_ns,--wrap=clocks_until_ns,--wrap=clocks_sleep']},
   'copies': {'deps': [hook_dep], 'timeout': 120},
   'timer': {'deps': [units_dep, db_dep]},
   'scripts': {'deps': [hook_dep, units_dep]},
@@ -105,7 +108,8 @@ unit_tests = {
     'link_args': ['-Wl,--wrap=manager_get_properties,--wrap=manager_get_job_type,--wrap=pidref_alive',
       '-Wl,--wrap=job_watch_open,--wrap=job_watch_pollfd,--wrap=job_watch_process']},
   'utf8': {'deps': [util_dep]},
-  'wait': {'deps': [util_dep], 'link_args': ['-Wl,--wrap=clocks_boot_ns,--wrap=clocks_sleep']},
+  'wait': {'deps': [util_dep], 'link_args': [
+    '-Wl,--wrap=clocks_boot_ns,--wrap=clocks_until_ns,--wrap=clocks_sleep']},
   'work': {'deps': [loop_dep]},
   'wrap': {'deps': [cli_dep]},
   'watchdog': {'deps': [device_dep, page_dep, dep_threads],

@@ -11,11 +11,17 @@
 static uint64_t now_ns, interrupt_after_ns;
 
 uint64_t __wrap_clocks_boot_ns(void);
+uint64_t __wrap_clocks_until_ns(uint64_t ns);
 void __wrap_clocks_sleep(uint64_t ns);
 
 uint64_t __wrap_clocks_boot_ns(void)
 {
     return now_ns;
+}
+
+uint64_t __wrap_clocks_until_ns(uint64_t ns)
+{
+    return ns > now_ns ? ns - now_ns : 0;
 }
 
 void __wrap_clocks_sleep(uint64_t ns)
@@ -35,33 +41,26 @@ static uint64_t last_try_ns(struct wait wait)
     return last_ns - first_ns;
 }
 
-static void test_try_follows_each_pause(void **state)
+static void test_last_try_is_at_the_deadline(void **state)
 {
     (void)state;
-    assert_int_equal(last_try_ns(wait_for(25, 10)), 30);
+    assert_int_equal(last_try_ns(wait_for(25, 10)), 25);
     assert_int_equal(last_try_ns(wait_until(now_ns + 30, 10)), 30);
     assert_int_equal(last_try_ns(wait_for(0, 10)), 0);
-}
-
-static void test_strict_wait_has_no_late_try(void **state)
-{
-    (void)state;
-    assert_int_equal(last_try_ns(wait_within(25, 10)), 20);
-    assert_int_equal(last_try_ns(wait_within(30, 10)), 20);
 }
 
 static void test_signal_does_not_end_the_wait(void **state)
 {
     (void)state;
     interrupt_after_ns = 1;
-    assert_int_equal(last_try_ns(wait_for(25, 10)), 31);
+    assert_int_equal(last_try_ns(wait_for(25, 10)), 25);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_try_follows_each_pause),
-        cmocka_unit_test(test_strict_wait_has_no_late_try),
+        cmocka_unit_test(test_last_try_is_at_the_deadline),
+
         cmocka_unit_test(test_signal_does_not_end_the_wait),
     };
 

@@ -41,7 +41,7 @@ void collect_check_hook(struct check_facts *facts);
 
 void facts_deinit(struct check_facts *facts);
 
-/* As blocking_take_failed_read(). */
+/* Takes the kept failure of @db, if it has one. */
 void collect_take_failure(struct blocking *db, struct read_failure *ret);
 
 /* A part of collect_host(). */

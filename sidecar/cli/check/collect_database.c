@@ -135,8 +135,9 @@ static void query_fences(struct blocking *db, const struct config *c, struct dat
 static void query_lease(struct blocking *db, const struct collect_login *l, struct database_facts *d)
 {
     const char *lease = l->config->name;
-    struct blocking_error error = {};
-    int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
+    struct member_rows members = {};
+    int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found);
+    const struct blocking_error error = *blocking_error(db);
 
     if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER ||
         answer_closed_by_load(error.error)) {
@@ -149,7 +150,9 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
         return;
     watch_members(db, l, d);
     blocking_require_objects(db, true);
-    blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
+    blocking_read_members(db, false, lease, &members);
+    d->members = members.list;
+    d->member_count = members.count;
     query_fences(db, l->config, d);
     blocking_require_objects(db, false);
     finish_part(db, d, FACTS_PART_MEMBERS);

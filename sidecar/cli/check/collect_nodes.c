@@ -59,10 +59,9 @@ static void keep_first_failure(struct read_failure *failure, const struct blocki
 
 void collect_take_failure(struct blocking *db, struct read_failure *ret)
 {
-    struct blocking_error error;
-
-    if (blocking_take_failed_read(db, &error) != BLOCKING_OK)
-        keep_first_failure(ret, &error);
+    if (blocking_has_failed(db))
+        keep_first_failure(ret, blocking_error(db));
+    blocking_take_error(db);
 }
 
 static void query_text(struct blocking *db, const char *sql, char *buf, size_t size)
@@ -171,9 +170,10 @@ static void probe_replication(const struct collect_login *l, struct node_facts *
         schema_age_is_unusable(n->server.schema_age))
         return;
     if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
-        while (blocking_check_replication(db, l->limit_ns / 4, &error) == BLOCKING_FAILED &&
-               error.error == ER_LOCK_DEADLOCK) {
-        }
+        do {
+            (void)blocking_check_replication(db, l->limit_ns / 4);
+            error = blocking_take_error(db);
+        } while (error.error == ER_LOCK_DEADLOCK);
     bool unconnected = !db && error.error >= CR_MIN_ERROR && error.error <= CR_MAX_ERROR;
 
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
@@ -221,13 +221,13 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
 
 static void read_stall_facts(struct blocking *db, const struct config *c, struct node_facts *n)
 {
-    struct blocking_error error;
+
     struct lease_row row;
     bool found = false;
 
     blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
                             lease_timing_slowest_renew_ns(&c->timing));
-    if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
+    if (blocking_read_lease(db, false, c->name, &row, &found) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
     if (c->stall_timeout_ns != 0 && blocking_dialect(db)->has_pulses)
@@ -349,11 +349,13 @@ static void probe_node(void *userdata)
     n->view = merge_views(&first, &second);
     if (n->server.primary && !schema_age_is_unusable(n->server.schema_age)) {
         read_stall_facts(db, p->login->config, n);
-        if (blocking_failed_read(db, &error) == BLOCKING_OK) /* else it would wait for the same lock */
+        if (!blocking_has_failed(db)) /* else it would wait for the same lock */
             n->connections = connections_read(db, p->login->config->user, 0);
     }
-    if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
-        keep_first_failure(&n->unknown, &error);
+    if (!n->server.primary &&
+        blocking_error(db)->non_primary) /* the missing quorum is a finding of its own */
+        blocking_take_error(db);
+    collect_take_failure(db, &n->unknown);
     n->blocked = n->unknown.error == ER_LOCK_WAIT_TIMEOUT || n->unknown.error == ER_STATEMENT_TIMEOUT ||
                  n->unknown.error == CR_SERVER_LOST;
     if (!n->blocked)

@@ -34,16 +34,21 @@ static void load_key(struct files *f)
                       f->settings.key_file);
 }
 
-void files_init(struct files *f, const struct cli_options *o, const struct config *c)
+void files_init(struct files *f, struct session *parent)
 {
-    *f = (struct files){.options = o,
+    const struct config *c = parent->config;
+
+    *f = (struct files){.options = parent->options,
                         .config = c,
+                        .session = session_beside(parent),
                         .store = {.lease = c->name,
                                   .member = c->member,
                                   .key = &f->key,
-                                  .limit_ns = o->timeout_ns,
+                                  .limit_ns = parent->limit_ns,
                                   .progress = files_show_progress,
                                   .userdata = (void *)"reading"}};
+    f->session.bulk = true;
+    f->store.db = f->session.db;
     config_get_sync(c, &f->settings);
     f->settings.disk.key = &f->key;
     load_key(f);
@@ -52,7 +57,7 @@ void files_init(struct files *f, const struct cli_options *o, const struct confi
 
 void files_deinit(struct files *f)
 {
-    f->store.db = blocking_close(f->store.db);
+    session_end(&f->session);
     store_deinit(&f->store);
     manifest_deinit(&f->head);
     explicit_bzero(&f->key, sizeof f->key);
@@ -74,15 +79,10 @@ int files_print_problem(enum sync_result result, const struct problem *p, const 
 
 static int connect_store(struct files *f)
 {
-    struct cli_options options = *f->options;
+    bool is_usable = blocking_is_connected(f->store.db) && !f->store.broken;
 
-    if (f->store.broken)
-        f->store.db = blocking_close(f->store.db);
     f->store.broken = false;
-    if (f->store.db)
-        return CLI_OK;
-    options.bulk = true;
-    return session_open(&options, f->config, true, &f->store.db);
+    return is_usable ? CLI_OK : session_connect(&f->session, SESSION_WRITES);
 }
 
 int files_read_through(struct files *f, struct blocking *db)
@@ -242,7 +242,7 @@ int files_write_seed(struct files *f, bool replace)
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = membership_read(f->store.db, f->config, &lease);
+        r = membership_read(&f->session, &lease);
     if (r != CLI_OK)
         return r;
     if (membership_other_holds(&lease, f->config))
@@ -314,12 +314,13 @@ static int verify_other_leases(const struct config *c)
     return CLI_OK;
 }
 
-static int verify_data_directory(const struct config *c, struct blocking *db)
+static int verify_data_directory(struct session *s)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = session_query(db, "cannot query the database", &t, NODE_DATA_DIRECTORY_SQL);
+    int r = session_query(s, "cannot query the database", &t, NODE_DATA_DIRECTORY_SQL);
     const char *directory = table_text(t, 0, 0);
-    const char *path = r == CLI_OK && fsio_exists(directory) ? files_find_overlap(c, directory) : NULL;
+    const char *path =
+        r == CLI_OK && fsio_exists(directory) ? files_find_overlap(s->config, directory) : NULL;
 
     if (path)
         return output_fail(CLI_USAGE,
@@ -329,11 +330,11 @@ static int verify_data_directory(const struct config *c, struct blocking *db)
     return r;
 }
 
-int files_verify_overlaps(const struct config *c, struct blocking *db)
+int files_verify_overlaps(struct session *s)
 {
-    int r = verify_other_leases(c);
+    int r = verify_other_leases(s->config);
 
-    return r == CLI_OK ? verify_data_directory(c, db) : r;
+    return r == CLI_OK ? verify_data_directory(s) : r;
 }
 
 /* ---------------------------------------------------------------- access on other hosts */

@@ -4,6 +4,7 @@
  * int return CLI_OK, or an exit code after a message on stderr.
  */
 #include "cli/membership.h"
+#include "cli/session.h"
 #include "config/sync.h"
 #include "optional/files/local.h"
 #include "optional/files/store.h"
@@ -21,18 +22,19 @@ static inline const char *files_printable(const char *text, char ret[PATH_MAX])
 struct files {
     const struct cli_options *options;
     const struct config *config;
+    struct session session; /* with a connection for large answers */
     struct config_sync settings;
     struct seal_key key;
     bool has_key;
     struct problem key_problem;
     struct sync_record record;
     struct problem record_problem; /* empty: the record was read */
-    struct store store;            /* owns its connection */
+    struct store store;            /* on that connection */
     struct manifest head;          /* after files_load_head() */
 };
 
 /* Reads this host's key and record. Either may be missing. */
-void files_init(struct files *files, const struct cli_options *options, const struct config *config);
+void files_init(struct files *files, struct session *parent);
 void files_deinit(struct files *files);
 
 /* Reads the head causally. Connects first, if that is needed. */
@@ -87,7 +89,7 @@ bool files_seed_is_due(const struct files *files, const struct membership *lease
 const char *files_find_overlap(const struct config *config, const char *path);
 
 /* Refuses paths that another lease syncs, or that hold the database. */
-int files_verify_overlaps(const struct config *config, struct blocking *db);
+int files_verify_overlaps(struct session *session);
 
 /* For long work: prints at most a line a second on stderr. @what is a text. */
 void files_show_progress(void *what, uint64_t done_bytes, uint64_t total_bytes);

@@ -2,9 +2,12 @@
 #include <inttypes.h>
 #include <mysqld_error.h>
 
+#include "cli/database_error.h"
 #include "cli/files/job.h"
 #include "cli/membership.h"
 #include "cli/outcome.h"
+#include "cli/session_wait.h"
+#include "database/blocking/blocking_request.h"
 #include "database/sql/sync_sql.h"
 #include "report/takeover.h"
 #include "util/advice.h"
@@ -13,7 +16,6 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
-#include "util/wait.h"
 
 #define POLL_NS        (100 * NS_PER_MS)
 #define ASK_TRIES      20
@@ -26,7 +28,7 @@ struct restore {
     uint64_t last_event;   /* before that */
     uint64_t request;      /* the restart; 0: none */
     struct sync_selection only;
-    bool restored, ended_backoff, warned;
+    bool restored, ended_backoff;
     char refusal[ROWS_TEXT_MAX + 1];                          /* of the restart; empty: none */
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
@@ -55,12 +57,12 @@ static int verify_snapshot(struct files_job *job, const struct manifest *manifes
 
 static int read_last_event(struct restore *t)
 {
-    const struct files *f = &t->job->files;
+    struct files *f = &t->job->files;
     _cleanup_(table_freep) struct table *rows = NULL;
 
     blocking_set_timeout(f->store.db, f->options->timeout_ns);
     int r =
-        session_query(f->store.db, "cannot read the history", &rows, SYNC_LAST_EVENT_SQL, f->config->name);
+        session_query(&f->session, "cannot read the history", &rows, SYNC_LAST_EVENT_SQL, f->config->name);
 
     table_u64(rows, 0, 0, &t->last_event);
     return r;
@@ -116,9 +118,9 @@ static int ask(struct restore *t)
 /* Files a request for @action. Its reason names no path, because the history is not encrypted. */
 static int submit(struct restore *t, enum action action, const char *target, uint64_t *ret_request)
 {
-    const struct files *f = &t->job->files;
+    struct files *f = &t->job->files;
     const char *given = f->options->reason;
-    struct blocking_error error = {};
+
     char reason[ROWS_TEXT_MAX + 1];
     const struct blocking_request_args request = {
         .action = action, .lease = f->config->name, .target = target, .reason = reason};
@@ -126,13 +128,15 @@ static int submit(struct restore *t, enum action action, const char *target, uin
     utf8_copy(reason, sizeof reason,
               FORMAT((size_t)2 * ROWS_TEXT_MAX, "files restore %" PRIu64 "%s%s%s", t->job->number,
                      t->only.count > 0 ? " --path" : "", given ? ": " : "", given ? given : ""));
-    int r = blocking_submit_request(f->store.db, &request, ret_request, &error);
+    if (blocking_submit_request(f->store.db, &request, ret_request) == BLOCKING_OK)
+        return CLI_OK;
+    const struct blocking_error error = blocking_take_error(f->store.db);
 
     if (action == ACTION_SWITCHOVER && error.error == ER_SIGNAL_EXCEPTION) /* the back-off has ended */
         return CLI_OK;
-    if (r == BLOCKING_OK || blocking_request_found_no_holder(r, &error))
+    if (blocking_request_found_no_holder(&error))
         return CLI_OK;
-    return session_print_error("the next start applies the snapshot, but the restart failed", r, &error);
+    return database_error_print("the next start applies the snapshot, but the restart failed", &error);
 }
 
 /* Might @m start the controller next, at least if we name it? */
@@ -153,18 +157,18 @@ static bool may_start(const struct config *c, const struct rows_member *m)
  */
 static int end_backoff(struct restore *t, bool *ret_starts)
 {
-    const struct files *f = &t->job->files;
+    struct files *f = &t->job->files;
     uint64_t request = 0;
-    _cleanup_(freep) struct rows_member *members = NULL;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
     _cleanup_(table_freep) struct table *storer = NULL;
     const char *next = NULL;
-    size_t count = 0;
-    int r = session_read_members(f->store.db, true, f->config->name, &members, &count);
+
+    int r = session_read_members(&f->session, true, &members);
 
     if (r == CLI_OK)
-        r = session_query(f->store.db, "cannot read the files", &storer, SYNC_STORER_SQL, f->config->name);
-    for (size_t i = 0; r == CLI_OK && i < count; i++) {
-        const struct rows_member *m = &members[i];
+        r = session_query(&f->session, "cannot read the files", &storer, SYNC_STORER_SQL, f->config->name);
+    for (size_t i = 0; r == CLI_OK && i < members.count; i++) {
+        const struct rows_member *m = &members.list[i];
 
         /* Without a takeover time it does not compete for this row, as if the lease is retired. */
         if (!may_start(f->config, m) || !(m->has_takeover || m->member.cannot_claim))
@@ -186,10 +190,10 @@ static int end_backoff(struct restore *t, bool *ret_starts)
 /* Ends a back-off that begins while we wait: a start that was under way at our request may fail, too. */
 static int end_later_backoff(struct restore *t)
 {
-    const struct files *f = &t->job->files;
+
     struct lease_row row;
     bool starts = false;
-    int r = session_read_lease(f->store.db, true, f->config->name, &row);
+    int r = session_read_lease(&t->job->files.session, true, &row);
 
     return r == CLI_OK && row.state == LEASE_ROW_FREE && !row.stopped ? end_backoff(t, &starts) : r;
 }
@@ -208,37 +212,25 @@ static void read_event(struct restore *t)
 
 static bool restart_was_refused(struct restore *t)
 {
-    const struct files *f = &t->job->files;
-    char member[ROWS_TEXT_MAX + 1];
-    struct request_outcome outcome;
-    struct blocking_error error = {};
-    int r = blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, &outcome, &error);
+    struct request_state request;
 
-    if (r != BLOCKING_OK && error.text[0] && !t->warned) {
-        output_error("warning: cannot read the answer to the restart: %s", error.text);
-        t->warned = true;
-    }
-    if (r != BLOCKING_OK || outcome.standing != OUTCOME_REFUSED)
+    if (blocking_read_request(t->job->files.store.db, t->request, &request) != BLOCKING_OK ||
+        request.outcome.standing != OUTCOME_REFUSED)
         return false;
-    strcpy(t->refusal, outcome.text);
+    strcpy(t->refusal, request.outcome.text);
     return true;
 }
 
 /* Waits for the result of the start that has applied the snapshot. */
 static int await_start(const struct restore *t)
 {
-    const struct files *f = &t->job->files;
-    const struct wait wait = wait_within(f->options->timeout_ns, POLL_NS);
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct session *s = &t->job->files.session;
     uint64_t leads_since_ns = 0;
 
     fflush(stdout);
-    do {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
-
-        blocking_set_timeout(f->store.db, f->options->timeout_ns);
-        if (session_read_members(f->store.db, false, f->config->name, &members.list, &members.count) !=
-            CLI_OK)
-            break;
+    SESSION_WAIT (wait, s, clocks_boot_ns() + s->limit_ns, POLL_NS) {
+        blocking_read_members(s->db, false, s->config->name, &members);
         const struct rows_member *failed =
             start_find_failed(members.list, members.count, max_u64(t->epoch, t->failed_epoch));
 
@@ -246,15 +238,16 @@ static int await_start(const struct restore *t)
             return start_print_failure(failed);
         for (const struct rows_member *m = members.list; m < members.list + members.count; m++)
             if (rows_member_has_role(m, "leader") && m->member.epoch_seen > t->epoch &&
-                start_has_settled(f->config, m, 1, m->member.name, &leads_since_ns))
+                start_has_settled(s->config, m, 1, m->member.name, &leads_since_ns))
                 return CLI_OK;
-    } while (wait_again(&wait));
+    }
+    session_require_reads(s, "cannot read the members");
     output_error("warning: it is not known yet whether the controller starts: {list} shows who leads");
     return CLI_OK;
 }
 
 /* Call while the request is open. Fails after a failed start, unless another member may still apply it. */
-static int note_failed_starts(struct restore *t, const struct membership_rows *members)
+static int note_failed_starts(struct restore *t, const struct member_rows *members)
 {
     const struct rows_member *failed = start_find_failed(members->list, members->count, t->epoch);
     bool another_may = false;
@@ -277,24 +270,21 @@ static int note_failed_starts(struct restore *t, const struct membership_rows *m
 static int await_restore(struct restore *t)
 {
     struct files *f = &t->job->files;
-    const struct cli_options *o = f->options;
-    struct wait wait =
-        wait_within(o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(f->config)), POLL_NS);
-    bool pending = true;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct session *s = &f->session;
+    uint64_t limit_ns = s->limit_ns + (f->options->timeout_given ? 0 : session_stop_time_ns(s));
+    bool pending = true, is_read = false;
 
-    do {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
-
-        /* The members come first: if the request is still open afterwards, their starts have not applied it.
+    SESSION_WAIT (wait, s, clocks_boot_ns() + limit_ns, POLL_NS) {
+        /* The members come first: if the request is still open afterwards, no start of theirs has applied it.
          */
-        blocking_set_timeout(f->store.db, o->timeout_ns);
-        if (session_read_members(f->store.db, false, f->config->name, &members.list, &members.count) !=
-                CLI_OK ||
-            files_read(f) != CLI_OK ||
-            (sync_restore_pending(&f->store.stored) && !t->ended_backoff && end_later_backoff(t) != CLI_OK))
-            return output_fail(
-                CLI_TIMEOUT,
-                "it is unknown whether the snapshot is restored yet: {history} will show the result");
+        is_read = blocking_read_members(s->db, false, f->config->name, &members) == BLOCKING_OK;
+        if (!is_read)
+            continue;
+        is_read = files_read(f) == CLI_OK && (!sync_restore_pending(&f->store.stored) || t->ended_backoff ||
+                                              end_later_backoff(t) == CLI_OK);
+        if (!is_read)
+            break;
         if (pending && !sync_restore_pending(&f->store.stored))
             wait.until_ns = clocks_boot_ns() + HISTORY_LAG_NS;
         pending = sync_restore_pending(&f->store.stored);
@@ -308,9 +298,12 @@ static int await_restore(struct restore *t)
             return CLI_FAILED;
         if (pending && t->request != 0 && !t->refusal[0] && restart_was_refused(t))
             wait.until_ns = min_u64(wait.until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
-    } while (wait_again(&wait));
-    if (f->store.db)
-        session_require_reads(f->store.db, "cannot read the history");
+    }
+    session_require_reads(s, is_read ? "cannot read the history" : "cannot read the members");
+    if (!is_read)
+        return output_fail(
+            CLI_TIMEOUT,
+            "it is unknown whether the snapshot is restored yet: {history} will show the result");
     if (t->refusal[0])
         output_error("the restart was %s", t->refusal);
     if (t->member[0])
@@ -347,7 +340,7 @@ int files_restore(struct files_job *job)
     int r = ask(&t);
 
     if (r == CLI_OK)
-        r = session_read_lease(f->store.db, true, f->config->name, &row);
+        r = session_read_lease(&f->session, true, &row);
     if (r == CLI_OK && row.state != LEASE_ROW_FREE && !row.stopped)
         r = submit(&t, ACTION_RESTART, NULL, &t.request);
     if (r == CLI_OK && t.request != 0)

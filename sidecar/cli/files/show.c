@@ -6,6 +6,7 @@
 #include "cli/files/job.h"
 #include "cli/inspect/lease_facts.h"
 #include "cli/listing.h"
+#include "cli/session.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/sync_sql.h"
 #include "report/sync_cost.h"
@@ -76,10 +77,10 @@ static json_t *row_json(const struct table *t, size_t row, const struct column *
 }
 
 /* Appends an object for each row to @list. */
-static int read_rows(struct blocking *db, const struct column *columns, const char *sql, json_t *list)
+static int read_rows(struct session *s, const struct column *columns, const char *sql, json_t *list)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = session_query(db, "cannot read the files", &t, "%s", sql);
+    int r = session_query(s, "cannot read the files", &t, "%s", sql);
 
     for (size_t i = 0; r == CLI_OK && i < t->rows; i++)
         json_array_append_new(list, row_json(t, i, columns));
@@ -87,15 +88,15 @@ static int read_rows(struct blocking *db, const struct column *columns, const ch
 }
 
 /* The loss, the cost and the near limits, as `list` has them. */
-static int read_cost(struct blocking *db, const struct config *c, const struct lease_row *row,
-                     json_t *overview)
+static int read_cost(struct session *s, const struct lease_row *row, json_t *overview)
 {
+    const struct config *c = s->config;
     static struct sync_summary summary;
     static struct lease_report findings;
     char text[SYNC_SUMMARY_TEXT_SIZE];
-    uint64_t stall_ms = freshness_read(db, c->name, row, c->timing.ttl_ns / LEASE_NS_PER_MS).stale_ms;
+    uint64_t stall_ms = freshness_read(s->db, c->name, row, c->timing.ttl_ns / LEASE_NS_PER_MS).stale_ms;
 
-    lease_facts_read_sync(db, c, &summary);
+    lease_facts_read_sync(s->db, c, &summary);
     findings.count = 0;
     sync_cost_add_findings(&summary, &findings);
     view_json_add_sync_cost(overview, &summary, row, stall_ms);
@@ -103,13 +104,14 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
     sync_cost_describe(&summary, row, stall_ms, text);
     text[0] = (char)toupper((unsigned char)text[0]);
     json_object_set_new(overview, "cost", text_json(summary.mode == SYNC_MODE_ON ? text : NULL));
-    return session_require_reads(db, "cannot read the files");
+    return session_require_reads(s, "cannot read the files");
 }
 
 /* Sets the field "started" of each snapshot. */
-static int flag_started(struct blocking *db, const char *lease, json_t *snapshots)
+static int flag_started(struct session *session, json_t *snapshots)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_SHOW_STARTED_SQL, lease);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(session->db, SYNC_SHOW_STARTED_SQL, session->config->name);
     uint64_t started = 0;
 
     if (t)
@@ -119,26 +121,26 @@ static int flag_started(struct blocking *db, const char *lease, json_t *snapshot
 
         json_object_set_new(s, "started", json_boolean(json_field_int(s, "snapshot") == (json_int_t)started));
     }
-    return session_require_reads(db, "cannot read the files");
+    return session_require_reads(session, "cannot read the files");
 }
 
 static int read_views(const struct files *f, json_t *overview, struct lease_row *ret_row)
 {
     const char *lease = f->config->name;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct session *s = f->session.parent;
     json_auto_t *heads = json_array(), *snapshots = json_array(), *members = json_array();
-    int r = session_open_and_read_lease(f->options, f->config, false, true, &db, ret_row);
+    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, true, ret_row);
 
     if (r == CLI_OK)
-        r = read_rows(db, head_columns, FORMAT(512, SYNC_SHOW_HEAD_SQL, lease), heads);
+        r = read_rows(s, head_columns, FORMAT(512, SYNC_SHOW_HEAD_SQL, lease), heads);
     if (r == CLI_OK)
-        r = read_rows(db, snapshot_columns, FORMAT(512, SYNC_SHOW_SNAPSHOTS_SQL, lease), snapshots);
+        r = read_rows(s, snapshot_columns, FORMAT(512, SYNC_SHOW_SNAPSHOTS_SQL, lease), snapshots);
     if (r == CLI_OK)
-        r = flag_started(db, lease, snapshots);
+        r = flag_started(s, snapshots);
     if (r == CLI_OK)
-        r = read_rows(db, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
+        r = read_rows(s, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
-        r = read_cost(db, f->config, ret_row, overview);
+        r = read_cost(s, ret_row, overview);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));
     json_object_update(overview, json_array_get(heads, 0));
     json_object_set(overview, "snapshots", snapshots);

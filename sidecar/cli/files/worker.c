@@ -3,6 +3,7 @@
 
 #include "cli/files/files.h"
 #include "cli/inspect/local_status.h"
+#include "cli/session.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -33,7 +34,7 @@ bool files_worker_is_current(const struct config *c)
 int files_await_worker(const struct files *f)
 {
     const struct config *c = f->config;
-    const struct wait wait = wait_within(WORKER_START_NS, POLL_NS);
+    const struct wait wait = wait_for(WORKER_START_NS, POLL_NS);
 
     do {
         if (files_worker_is_current(c))
@@ -60,7 +61,7 @@ struct store_wait {
 static bool keep_waiting(struct store_wait *w, const struct local_sync *v)
 {
     if (w->wait.until_ns == 0 || (!w->fixed && v->done_bytes != w->done_bytes))
-        w->wait = wait_within(w->limit_ns, POLL_NS);
+        w->wait = wait_for(w->limit_ns, POLL_NS);
     w->done_bytes = v->done_bytes;
     if (v->total_bytes != 0)
         files_show_progress((void *)"storing", v->done_bytes, v->total_bytes);

@@ -78,7 +78,6 @@ void lease_facts_read_sync(struct blocking *db, const struct config *c, struct s
 void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
                       struct lease_summary *summary, struct sync_summary *files)
 {
-    struct blocking_error error;
 
     *summary = (struct lease_summary){};
     memset(files, 0, sizeof *files);
@@ -92,7 +91,7 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
 
     open_alarms_decode(alarms, &summary->alarms);
     blocking_read_crash_loop(db, c->name, crash_loop_window(&c->timing, c->restart_window_ns),
-                             &summary->crash_loop, &error);
+                             &summary->crash_loop);
     blocking_require_objects(db, false);
 }
 

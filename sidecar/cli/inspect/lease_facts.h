@@ -10,7 +10,7 @@ struct local_sidecar {
     const char *role, *reason, *remedy; /* empty: it does not answer */
 };
 
-/* Call it after the row and the members were watched. A failure shows in blocking_failed_read(). */
+/* Call it after the row and the members were watched. A failure shows in blocking_has_failed(). */
 void lease_facts_read(struct blocking *db, const struct config *config, const struct lease_row *row,
                       struct lease_summary *ret_summary, struct sync_summary *ret_files);
 void lease_facts_read_sync(struct blocking *db, const struct config *config, struct sync_summary *ret);

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "cli/arguments.h"
+#include "cli/config_path.h"
+#include "cli/database_error.h"
 #include "cli/setup/setup.h"
 #include "database/blocking/cluster.h"
 #include "database/link/option_files.h"
@@ -42,7 +44,7 @@ void admin_advise_dba(const struct cli_options *o)
                   advise("\nif a DBA runs the database, hand over the output of this command (docs/dba.md):\n"
                          "{init --print-sql}%s"),
                   flags);
-    if (session_lease_is_new(o, lease))
+    if (config_path_is_of_new_lease(o, lease))
         fputs(PROBLEM_INDENT "Then enable with --user " SETUP_USER " --password-file FILE\n", stderr);
 }
 
@@ -95,23 +97,23 @@ static bool prompt_password(const struct blocking_error *e, const char *user)
     return got_line && password[0] != '\0';
 }
 
-static int log_in_as(const struct blocking_config *base, const char *user, const char *its_password,
-                     struct blocking **ret, struct blocking_error *error)
+static int log_in_as(struct blocking *db, const struct blocking_config *base, const char *user,
+                     const char *its_password)
 {
     struct blocking_config k = *base;
 
     k.user = user;
     k.password = its_password[0] ? its_password : NULL;
     snprintf(last_user, sizeof last_user, "%s", user);
-    return blocking_open(&k, ret, error);
+    blocking_take_error(db); /* of the last try */
+    return blocking_connect(db, &k);
 }
 
 /*
  * Repeats a refused login with the user and the password of the option files. Returns @r if they add nothing.
  * The password stays in this function, so it reaches only a socket of this host's server.
  */
-static int log_in_by_option_files(const struct cli_options *o, const struct blocking_config *k, int r,
-                                  struct blocking **ret, struct blocking_error *error)
+static int log_in_by_option_files(struct session *s, const struct blocking_config *k, int r)
 {
     struct option_files files;
 
@@ -120,23 +122,22 @@ static int log_in_by_option_files(const struct cli_options *o, const struct bloc
     option_files_read(&files);
     bool names_other_user = files.user[0] && strcmp(files.user, k->user) != 0;
 
-    if (names_other_user ? !o->user : !password[0] && files.password[0])
-        r = log_in_as(k, names_other_user ? files.user : k->user, password[0] ? password : files.password,
-                      ret, error);
+    if (names_other_user ? !s->options->user : !password[0] && files.password[0])
+        r = log_in_as(s->db, k, names_other_user ? files.user : k->user,
+                      password[0] ? password : files.password);
     explicit_bzero(&files, sizeof files);
     return r;
 }
 
-static int log_in(const struct cli_options *o, const struct blocking_config *k, struct blocking **ret,
-                  struct blocking_error *error)
+static int log_in(struct session *s, const struct blocking_config *k)
 {
-    int r = log_in_as(k, k->user, password, ret, error);
+    int r = log_in_as(s->db, k, k->user, password);
 
-    if (r != BLOCKING_OK && is_denied(error))
-        r = log_in_by_option_files(o, k, r, ret, error);
-    if (r == BLOCKING_OK || password[0] || !prompt_password(error, k->user))
+    if (r != BLOCKING_OK && is_denied(blocking_error(s->db)))
+        r = log_in_by_option_files(s, k, r);
+    if (r == BLOCKING_OK || password[0] || !prompt_password(blocking_error(s->db), k->user))
         return r;
-    return log_in_as(k, k->user, password, ret, error);
+    return log_in_as(s->db, k, k->user, password);
 }
 
 static struct blocking_config make_login(const struct cli_options *o, const struct config *c,
@@ -152,24 +153,25 @@ static struct blocking_config make_login(const struct cli_options *o, const stru
     return k;
 }
 
-struct blocking *admin_try_endpoint(const struct cli_options *o, const struct config *c, const char *endpoint,
-                                    uint64_t limit_ns, struct blocking_error *ret_error)
+struct blocking *admin_try_endpoint(const struct session *s, const char *endpoint, uint64_t limit_ns,
+                                    struct blocking_error *ret_error)
 {
-    struct blocking_config k = make_login(o, c, limit_ns);
+    struct blocking_config k = make_login(s->options, s->config, limit_ns);
     struct blocking *db = NULL;
 
     if (endpoint_parse(endpoint, &k.endpoints[0]) != ENDPOINT_OK ||
-        (!k.endpoints[0].socket[0] && (!password[0] || c->tls_by_password)))
+        (!k.endpoints[0].socket[0] && (!password[0] || s->config->tls_by_password)))
         return NULL;
     k.password = password[0] ? password : NULL;
     return blocking_open(&k, &db, ret_error) == BLOCKING_OK ? db : NULL;
 }
 
-int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
+int admin_connect(struct session *s)
 {
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
     char text[CONFIG_PATH_MAX + 8];
-    struct blocking_config k = make_login(o, c, o->timeout_ns);
-    struct blocking_error error = {};
+    struct blocking_config k = make_login(o, c, s->limit_ns);
 
     if (o->socket)
         snprintf(text, sizeof text, "unix:%s", o->socket);
@@ -185,15 +187,18 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     bool lacks_tls_flag = !c->name[0] && c->tls && !c->tls_ca[0];
 
     k.tls.by_password |= lacks_tls_flag && password_tls_is_supported();
-    r = log_in(o, &k, ret, &error);
+    s->use = SESSION_ADMIN;
+    r = log_in(s, &k);
+    const struct blocking_error error = blocking_take_error(s->db);
+
     if (r != BLOCKING_OK && lacks_tls_flag &&
         (error.error == WORKER_ERROR_NO_PROOF || error.error == WORKER_ERROR_UNVERIFIED))
         return print_unverified(c, &error);
     if (r != BLOCKING_OK) {
         advice_set_user(last_user);
-        return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);
+        return is_denied(&error) ? print_denied(o, &error) : database_error_print_login(&error);
     }
-    blocking_wait_for_locks(*ret);
+    blocking_wait_for_locks(s->db);
     return CLI_OK;
 }
 

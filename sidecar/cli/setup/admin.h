@@ -1,27 +1,26 @@
 #pragma once
 /* Connects as the database administrator, for work that the sidecar's account may not do. */
-#include "cli/cli.h"
+#include "cli/session.h"
 
 /*
  * Logs in with --user and --password-file, or as root by unix_socket authentication, through --socket or the
- * first endpoint of @config. If a local socket refuses that, the client's option files fill in what the flags
+ * first endpoint. If a local socket refuses that, the client's option files fill in what the flags
  * have left open. If the server still wants a password and stdin is a terminal, prompts for it, once for the
  * whole program.
  *
- * A @config without a name is enable's first login: without a CA, it verifies another host by the password.
- * CLI_OK, or an exit code after a line on stderr.
+ * A configuration without a name is enable's first login: without a CA, it verifies another host by the
+ * password. CLI_OK, or an exit code after a line on stderr.
  */
-int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
+int admin_connect(struct session *session);
 
 /*
- * After admin_open(), tries --user and its password at another @endpoint of @config. Prints nothing. NULL: it
+ * After admin_connect(), tries --user and its password at another @endpoint. Prints nothing. NULL: it
  * has failed, or was not tried. TCP needs a password, and with tls_by_password a false server would get it.
  */
-struct blocking *admin_try_endpoint(const struct cli_options *options, const struct config *config,
-                                    const char *endpoint, uint64_t limit_ns,
+struct blocking *admin_try_endpoint(const struct session *session, const char *endpoint, uint64_t limit_ns,
                                     struct blocking_error *ret_error);
 
-/* The account that admin_open() has logged in with. */
+/* The account that admin_connect() has logged in with. */
 const char *admin_user(void);
 
 /* The password from --password-file or the prompt; "": none. */

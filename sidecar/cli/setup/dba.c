@@ -6,6 +6,7 @@
 #include "cli/service.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/setup.h"
+#include "cli/sidecar_login.h"
 #include "database/schema/survey.h"
 #include "database/sql/offer.h"
 #include "util/cleanup.h"
@@ -19,10 +20,11 @@ bool dba_has_prepared(const struct cli_options *o)
     return o->user && strcmp(o->user, SETUP_USER) == 0;
 }
 
-static int verify_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
+static int verify_schema_and_lease(struct session *s, const char *lease)
 {
+    struct blocking *db = s->db;
     struct schema_inventory schema;
-    struct blocking_error error = {};
+
     struct lease_row row;
     bool found = false;
 
@@ -31,10 +33,10 @@ static int verify_schema_and_lease(const struct cli_options *o, struct blocking 
         schema.known && !schema_age_is_unusable(blocking_facts(db)->schema_age) && schema.missing_count == 0;
 
     if (current)
-        blocking_read_lease(db, true, lease, &row, &found, &error);
-    if (answer_closed_by_load(error.error))
-        return session_print_error("nothing was changed", BLOCKING_FAILED, &error);
-    int r = session_require_reads(db, "cannot tell whether the database is prepared, so nothing was changed");
+        blocking_read_lease(db, true, lease, &row, &found);
+    if (answer_closed_by_load(blocking_error(db)->error))
+        return session_fail(s, "nothing was changed");
+    int r = session_require_reads(s, "cannot tell whether the database is prepared, so nothing was changed");
 
     if (r != CLI_OK || found)
         return r;
@@ -47,7 +49,7 @@ static int verify_schema_and_lease(const struct cli_options *o, struct blocking 
         output_error(
             "the schema is incomplete or too old for this program, and the sidecars' account may not "
             "change it. Nothing was changed");
-    admin_advise_dba(o);
+    admin_advise_dba(s->options);
     return CLI_FAILED;
 }
 
@@ -74,8 +76,10 @@ static int verify_stored_password(const struct cli_options *o)
                        r == ENDPOINT_OK ? "has another password" : endpoint_result_text(r));
 }
 
-int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db, const char *lease)
+int dba_plan(struct plan *plan, struct session *s, const char *lease)
 {
+    const struct cli_options *o = s->options;
+
     if (o->account_host || o->change_password || o->accept_cluster)
         return output_verb_fail(CLI_USAGE, "enable",
                                 "--account-host, --change-password and --accept-cluster need an "
@@ -83,7 +87,7 @@ int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db
     if (!admin_password()[0])
         return output_verb_fail(CLI_USAGE, "enable",
                                 "the account " SETUP_USER " needs a password: give it with --password-file");
-    int r = verify_schema_and_lease(o, db, lease);
+    int r = verify_schema_and_lease(s, lease);
 
     if (r != CLI_OK)
         return r;
@@ -98,27 +102,27 @@ int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db
 static bool is_new_in_current_schema(struct blocking *db, const char *lease)
 {
     struct schema_inventory schema;
-    struct blocking_error error;
+
     struct lease_row row;
     bool found = true;
 
     schema_inventory_read(db, &schema);
     return schema.known && schema.revision == SCHEMA_REVISION && schema.missing_count == 0 &&
-           schema.outdated_count == 0 &&
-           blocking_read_lease(db, true, lease, &row, &found, &error) == BLOCKING_OK && !found;
+           schema.outdated_count == 0 && blocking_read_lease(db, true, lease, &row, &found) == BLOCKING_OK &&
+           !found;
 }
 
 /* False: @c cannot log in. */
 static bool narrow_by(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
     struct blocking_error error;
-    _cleanup_(blocking_closep) struct blocking *db = session_try_login(c, NULL, LOOK_LIMIT_NS, &error);
+    _cleanup_(blocking_closep) struct blocking *db = sidecar_login_try(c, NULL, LOOK_LIMIT_NS, &error);
 
     if (!db || !is_new_in_current_schema(db, plan->lease))
         return db != NULL;
     _cleanup_(table_freep) struct table *offers = blocking_query_or_null(db, OFFER_FIND_COLUMN_SQL);
 
-    if (blocking_failed_read(db, &error) != BLOCKING_OK)
+    if (blocking_has_failed(db))
         return true;
     bool has_account = strcmp(c->user, plan->sidecar.user) == 0 && !o->account_host &&
                        (plan->proof != SCHEMA_PROOF_ALWAYS || c->tls_proof_for[0]);
@@ -128,8 +132,10 @@ static bool narrow_by(const struct cli_options *o, const struct config *c, struc
     return true;
 }
 
-void dba_narrow_script(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+void dba_narrow_script(const struct session *s, struct schema_plan *plan)
 {
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
     static struct config other;
     static struct config_errors errors;
     _cleanup_(globfree) glob_t found = {};

@@ -12,6 +12,7 @@
 #include "cli/inspect/hook_probe.h"
 #include "cli/inspect/local_status.h"
 #include "cli/inspect/rival_units.h"
+#include "cli/session_wait.h"
 #include "cli/setup/stray_command.h"
 #include "cli/terminal.h"
 #include "controller/command.h"
@@ -26,14 +27,12 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
-#include "util/wait.h"
 #include "util/wordlist.h"
 #include "util/run_dir.h"
 
-#define POLL_NS         (250 * NS_PER_MS)
-#define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends this soon */
-#define CLAIM_NS        (2 * LEASE_NS_PER_S) /* for a member that need not be the one to claim */
-#define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
+#define POLL_NS   (250 * NS_PER_MS)
+#define SETTLE_NS (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends this soon */
+#define CLAIM_NS  (2 * LEASE_NS_PER_S) /* for a member that need not be the one to claim */
 
 #define LINES_MAX       10
 #define LINE_SIZE       2048
@@ -271,7 +270,7 @@ int enable_hooks_verify_host(struct enable_hooks *h)
 
 /* ---------------------------------------------------------------- does it run? */
 
-static const struct rows_member *find_self(const struct config *c, const struct membership_rows *members)
+static const struct rows_member *find_self(const struct config *c, const struct member_rows *members)
 {
     for (size_t i = 0; i < members->count; i++)
         if (strcmp(members->list[i].member.name, c->member) == 0)
@@ -336,7 +335,7 @@ static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
  * R32.13: refuses a new lease whose command or hook cannot work, or can be changed by another user. A lease
  * that has had a member only gets a warning: its hosts must still join, and start again.
  */
-static int verify_new_lease(const struct enable_hooks *h, const struct membership_rows *members)
+static int verify_new_lease(const struct enable_hooks *h, const struct member_rows *members)
 {
     bool is_in_use = h->service->running || h->lease->held || h->lease->has_other_members ||
                      (members->count > 0 && fsio_exists(h->config->file));
@@ -353,15 +352,14 @@ static int verify_new_lease(const struct enable_hooks *h, const struct membershi
     return CLI_OK;
 }
 
-int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
+int enable_hooks_find_controller(struct enable_hooks *h, struct session *reader)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
     const struct config *c = h->config;
 
     if (h->service->running)
         return verify_new_lease(h, &members);
-    int r =
-        h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
+    int r = h->lease->exists ? session_read_members(reader, false, &members) : CLI_OK;
     const struct rows_member *self = find_self(c, &members);
 
     h->last_start_epoch = self ? self->detail.start.epoch : 0;
@@ -484,13 +482,13 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
                      uses_scripts(h->config) ? "name it with --pid-file, or " : "");
     if (!differs || !terminal_may_ask(h->options))
         return CLI_OK;
-    uint64_t left_ns = db ? blocking_time_left_ns(db) : 0;
+    uint64_t left_ns = blocking_time_left_ns(db);
 
     if (!terminal_confirm("Stop the controller now?"))
         return output_fail(CLI_FAILED, "not confirmed. Nothing was changed, and the controller runs on\n"
                                        "prepare the scripts, and repeat this command");
-    if (db)
-        blocking_set_timeout(db, left_ns);
+
+    blocking_set_timeout(db, left_ns);
     return CLI_OK;
 }
 
@@ -642,18 +640,15 @@ static int await_first_start(void *context)
 
     if (local_status_fresh(c).adoption.done)
         return CLI_OK;
-    const struct wait wait =
-        wait_within(lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns, POLL_NS);
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
+    struct session *s = h->session;
     uint64_t good_epoch = 0, good_ns = 0, began_ns = clocks_boot_ns();
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    int r = session_open(h->options, c, false, &db);
-    bool is_stuck = r == CLI_OK && restart_is_stuck(c);
+    uint64_t until_ns = began_ns + lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns;
+    bool is_stuck = restart_is_stuck(c);
 
-    for (bool has_time = !wait_is_over(&wait); r == CLI_OK && has_time; has_time = wait_again(&wait)) {
-        _cleanup_(membership_rows_deinit) struct membership_rows members = {};
-
-        blocking_set_timeout(db, READ_TIMEOUT_NS);
-        r = session_read_members(db, false, c->name, &members.list, &members.count);
+    SESSION_WAIT (wait, s, until_ns, POLL_NS) {
+        if (blocking_read_members(s->db, false, c->name, &members) != BLOCKING_OK)
+            continue;
         const struct rows_member *self = find_self(c, &members);
 
         if (self && is_stuck)
@@ -662,9 +657,10 @@ static int await_first_start(void *context)
 
         if (verdict >= 0)
             return verdict;
-        if (r == CLI_OK && will_not_start(h, self, clocks_boot_ns() - began_ns))
+        if (will_not_start(h, self, clocks_boot_ns() - began_ns))
             return CLI_OK;
     }
+    session_require_reads(s, "cannot read the members");
     output_error("warning: the controller has not passed its check yet\n"
                  "see galera-lease status --lease %s",
                  c->name);

@@ -6,13 +6,15 @@
 #include "cli/membership.h"
 #include "cli/service.h"
 #include "cli/inspect/hook_lint.h"
+#include "cli/session.h"
 #include "cli/setup/old_daemon.h"
 #include "cli/setup/plan.h"
 #include "controller/pid_file.h"
 #include "controller/state.h"
 
-/* The caller sets the first four fields. */
+/* The caller sets the first five fields. */
 struct enable_hooks {
+    struct session *session;
     const struct cli_options *options;
     const struct config *config;
     const struct membership *lease;
@@ -28,7 +30,7 @@ struct enable_hooks {
 
 /* These return CLI_OK, or an exit code after a line on stderr. They change nothing. */
 int enable_hooks_verify_host(struct enable_hooks *hooks);
-int enable_hooks_find_controller(struct enable_hooks *hooks, struct blocking *db); /* once lease is read */
+int enable_hooks_find_controller(struct enable_hooks *hooks, struct session *reader); /* once lease is read */
 
 /* For adopt_and_start(). 0: there is nothing to adopt or to stop. */
 unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
@@ -38,7 +40,7 @@ void enable_hooks_announce(const struct enable_hooks *hooks);
 
 /*
  * Call after enable_hooks_announce(). Inspects a running daemon, and asks before its stop if the next start
- * would differ. @db may be NULL. Returns CLI_OK or CLI_FAILED.
+ * would differ.  That takes none of the time of @db. Returns CLI_OK or CLI_FAILED.
  */
 int enable_hooks_confirm_stop(struct enable_hooks *hooks, struct blocking *db);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/database_error.h"
 #include "cli/print_config.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/ca_file.h"
@@ -199,7 +200,14 @@ int enable_options_match_config(const struct cli_options *o, const struct config
 
 static int run_init(void *context)
 {
-    return verb_init_previewed(context);
+    const struct session *s = context;
+
+    return session_run(verb_init_previewed, s->options);
+}
+
+void enable_options_plan_schema(struct plan *plan, struct session *s)
+{
+    plan_init_schema(plan, run_init, s);
 }
 
 static bool needs_init(const struct cli_options *o, const struct config *c, struct blocking *db)
@@ -212,26 +220,27 @@ static bool needs_init(const struct cli_options *o, const struct config *c, stru
            (o->account_host && login_compare_account(db, c->user, o->account_host, NULL) == LOGIN_NONE);
 }
 
-int enable_options_plan_init(struct plan *plan, struct cli_options *o, const struct config *c,
-                             struct blocking **ret_admin)
+int enable_options_plan_init(struct plan *plan, struct session *admin)
 {
+    const struct cli_options *o = admin->options;
+
     if (!o->socket && !o->user && !o->password_file && !o->account_host && !o->change_password &&
         !o->accept_cluster)
         return CLI_OK;
-    int r = admin_open(o, c, ret_admin);
+    int r = admin_connect(admin);
 
     if (r != CLI_OK)
         return r;
-    bool needed = needs_init(o, c, *ret_admin);
+    bool needed = needs_init(o, admin->config, admin->db);
 
-    r = session_require_reads(*ret_admin, "cannot tell whether init must run, so nothing was changed");
+    r = session_require_reads(admin, "cannot tell whether init must run, so nothing was changed");
     if (r != CLI_OK)
         return r;
     if (needed)
-        plan_init_schema(plan, run_init, o);
+        enable_options_plan_schema(plan, admin);
     else
-        *ret_admin = blocking_close(*ret_admin);
-    return needed ? verb_init_preview(o, c, *ret_admin) : CLI_OK;
+        blocking_disconnect(admin->db);
+    return needed ? verb_init_preview(admin) : CLI_OK;
 }
 
 /* ---------------------------------------------------------------- additions to the configuration */
@@ -336,18 +345,19 @@ static int append_endpoints(struct enable_config *e)
     return CLI_OK;
 }
 
-int enable_config_verify_endpoints(const struct enable_config *e, struct blocking *db)
+int enable_config_verify_endpoints(const struct enable_config *e, struct session *reader)
 {
     struct blocking_error error;
     struct problem cause;
 
     for (size_t i = 0; i < e->new_endpoints.count; i++) {
-        if (setup_probe_node(e->config, e->new_endpoints.text[i], blocking_facts(db)->cluster, &error))
+        if (setup_probe_node(e->config, e->new_endpoints.text[i], blocking_facts(reader->db)->cluster,
+                             &error))
             continue;
-        if (unreached_explain(db, e->new_endpoints.text[i], &error, &cause))
+        if (unreached_explain(reader, e->new_endpoints.text[i], &error, &cause))
             output_error("%s: %s\n%s", e->new_endpoints.text[i], cause.text, cause.remedy);
         else
-            session_print_connect_error(BLOCKING_UNREACHABLE, &error);
+            database_error_print_login(&error);
         return output_verb_fail(CLI_FAILED, "enable",
                                 "%s is not added. " UNCHANGED
                                 ". If that node is still joining, repeat this later",

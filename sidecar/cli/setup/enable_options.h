@@ -3,7 +3,7 @@
  * Each option of enable takes effect, or is refused. These return CLI_OK, or an exit code after a line on
  * stderr.
  */
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "cli/setup/plan.h"
 #include "cli/setup/units.h"
 
@@ -19,10 +19,12 @@ int enable_options_match_config(const struct cli_options *options, const struct 
 
 /*
  * With an existing configuration: checks the options of init, and plans init if they ask for a change. Only
- * then *@ret_admin is the administrator's connection, because the sidecar's login may not work yet.
+ * then @admin stays connected, because the sidecar's login may not work yet.
  */
-int enable_options_plan_init(struct plan *plan, struct cli_options *options, const struct config *config,
-                             struct blocking **ret_admin);
+int enable_options_plan_init(struct plan *plan, struct session *admin);
+
+/* Plans the step that runs init, which verb_init_preview() must allow. */
+void enable_options_plan_schema(struct plan *plan, struct session *session);
 
 /* ---------------------------------------------------------------- additions to the configuration */
 
@@ -44,7 +46,7 @@ int enable_config_edit(struct enable_config *edit);
 /* Also sets the text option @name, for which there is no flag. Does nothing if the file cannot be edited. */
 void enable_config_try_set(struct enable_config *edit, const char *name, const char *value);
 
-/* Logs in to each new endpoint as the sidecar. It must be in the cluster of @db. */
-int enable_config_verify_endpoints(const struct enable_config *edit, struct blocking *db);
+/* Logs in to each new endpoint as the sidecar. It must be in the cluster of @reader. */
+int enable_config_verify_endpoints(const struct enable_config *edit, struct session *reader);
 
 void enable_config_plan(struct plan *plan, struct enable_config *edit);

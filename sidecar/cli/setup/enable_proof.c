@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cli/sidecar_login.h"
 #include "config/running.h"
 #include "util/cleanup.h"
 
@@ -10,23 +11,21 @@
 /*
  * True if a node accepts the login, and none refuses it. A node that is down gets the account when it joins.
  */
-static bool login_works(const struct config *c, const char *password)
+static bool login_works(const struct config *c)
 {
     bool works = false;
 
     for (size_t i = 0; i < c->endpoint_count; i++) {
         _cleanup_(blocking_closep) struct blocking *db = NULL;
         struct blocking_error error;
-        struct blocking_config k;
+        _cleanup_(sidecar_login_deinit) struct sidecar_login login = {};
 
-        config_get_connection(c, c->endpoints[i], &k);
-        if (!endpoint_is_remote(&k.endpoints[0]))
+        if (!sidecar_login_init(&login, c, c->endpoints[i], LOGIN_LIMIT_NS))
+            return false;
+        if (!endpoint_is_remote(&login.connection.endpoints[0]))
             continue;
-        strcpy(k.tls.proof_for, c->user);
-        k.password = password;
-        k.limit_ns = LOGIN_LIMIT_NS;
-        k.run_dir = NULL; /* a failure must not make the sidecar back off */
-        if (blocking_open(&k, &db, &error) == BLOCKING_OK)
+        strcpy(login.connection.tls.proof_for, c->user);
+        if (blocking_open(&login.connection, &db, &error) == BLOCKING_OK)
             works = true;
         else if (answer_login_refused(error.error))
             return false;
@@ -37,13 +36,12 @@ static bool login_works(const struct config *c, const char *password)
 void enable_proof_add_option(struct enable_config *edit, bool sidecar_runs)
 {
     const struct config *c = edit->config;
-    char password[ENDPOINT_PASSWORD_MAX + 1];
+
     struct config_changes changes;
 
     /* A sidecar of an older build would refuse the file at its next reload. */
     if (!config_lacks_proof_account(c) || (sidecar_runs && !config_running_compare(c, &changes)))
         return;
-    if (endpoint_password_read(c->password_file, password) == ENDPOINT_OK && login_works(c, password))
+    if (c->password_file[0] && login_works(c))
         enable_config_try_set(edit, "tls_proof_for", c->user);
-    explicit_bzero(password, sizeof password);
 }

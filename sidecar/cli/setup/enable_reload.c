@@ -182,10 +182,9 @@ void enable_reload_print_note(const struct enable_reload *r, const char *added)
  * A thread that ends this process if the sidecar dies. While the reload command runs, systemd would neither
  * clean up after the sidecar nor restart it.
  */
-static void *exit_with_sidecar(void *context)
+static void *exit_with_sidecar(void *pidfd)
 {
-    const struct enable_reload *r = context;
-    struct pollfd end = {.fd = pidref_open_pid(r->sidecar), .events = POLLIN};
+    struct pollfd end = {.fd = (int)(intptr_t)pidfd, .events = POLLIN};
 
     if (end.fd >= 0 && poll(&end, 1, -1) > 0)
         _exit(CLI_FAILED);
@@ -263,7 +262,9 @@ int enable_reload_serve(const struct cli_options *o, struct enable_reload *r, pl
     if (!needs_setup(&config, &errors, &changes))
         return signal_sidecar(r);
     take_lock(&config); /* until this process ends */
-    thread_start_detached(exit_with_sidecar, r, THREAD_DEFAULT_STACK);
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the thread outlives @r
+    thread_start_detached(exit_with_sidecar, (void *)(intptr_t)pidref_open_pid(r->sidecar),
+                          THREAD_DEFAULT_STACK);
     int result = prepare(context);
 
     if (!r->signalled && record_refusal(&config, &changes))

@@ -25,17 +25,18 @@ static void read_node(struct blocking *db, void *context)
     snprintf(fullest->endpoint, sizeof fullest->endpoint, "%s", blocking_endpoint(db));
 }
 
-int enable_room_verify(const struct cli_options *o, const struct config *c, struct blocking *admin)
+int enable_room_verify(struct session *admin)
 {
+    const struct config *c = admin->config;
     _cleanup_(table_freep) struct table *used =
-        blocking_query_or_null(admin, LEASE_IS_USED_SQL, c->name, c->name);
+        blocking_query_or_null(admin->db, LEASE_IS_USED_SQL, c->name, c->name);
     struct fullest_node fullest = {.user = c->user};
     char remedy[128];
 
     if (!used) /* the first lease: its six connections are not worth a login on each node */
-        read_node(admin, &fullest);
+        read_node(admin->db, &fullest);
     else if (!table_equals(used, 0, 0, "1"))
-        node_visit_all(o, c, admin, read_node, &fullest);
+        node_visit_all(admin, read_node, &fullest);
     int r = session_require_reads(admin, "cannot count the sidecars' connections, so nothing was changed");
 
     if (r != CLI_OK || !connections_exceed_half(fullest.connections))

@@ -1,7 +1,6 @@
 #pragma once
 /* Refuses a new lease that would leave the applications less than half of a node's connections (R29). */
-#include "cli/cli.h"
+#include "cli/session.h"
 
 /* Only reads. A lease that has had a member always passes. CLI_OK, or an exit code after a line on stderr. */
-int enable_room_verify(const struct cli_options *options, const struct config *config,
-                       struct blocking *admin);
+int enable_room_verify(struct session *admin);

@@ -418,20 +418,20 @@ static int decide_seed(struct enable_sync *s)
     return CLI_OK;
 }
 
-int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
+int enable_sync_verify(struct enable_sync *s, struct session *reader, bool adopts)
 {
     const struct config *c = s->config;
 
     if (c->sync.count == 0)
         return CLI_OK;
-    files_init(&s->files, s->options, c);
-    blocking_set_timeout(db, s->options->timeout_ns);
-    int r = files_verify_overlaps(c, db);
+    files_init(&s->files, reader);
+    blocking_set_timeout(reader->db, reader->limit_ns);
+    int r = files_verify_overlaps(reader);
 
     if (r == CLI_OK && !files_is_forbidden(s->files.settings.directory, X_OK)) /* a dry run needs no root */
         r = files_load_seed(c, &s->seed, UNCHANGED);
     if (r == CLI_OK && s->lease->exists)
-        r = files_read_through(&s->files, db);
+        r = files_read_through(&s->files, reader->db);
     if (r == CLI_OK)
         r = decide_seed(s);
     if (r == CLI_OK && s->seeds)
@@ -449,7 +449,7 @@ int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
         r = verify_paths(s);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
         r = verify_adoption(s);
-    s->files.store.db = blocking_close(s->files.store.db); /* init may follow */
+    blocking_disconnect(s->files.store.db); /* init may follow */
     return r;
 }
 

@@ -6,6 +6,7 @@
 #include "cli/files/files.h"
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/setup/plan.h"
 
 /* The caller sets the first block. The rest begins as zero. */
@@ -34,7 +35,7 @@ void enable_sync_deinit(struct enable_sync *sync);
 
 /* Reads the stored files, and refuses what cannot work. @adopts: the controller runs, and is to keep running.
  */
-int enable_sync_verify(struct enable_sync *sync, struct blocking *db, bool adopts);
+int enable_sync_verify(struct enable_sync *sync, struct session *reader, bool adopts);
 
 /* The mounts, the key and the seed. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);

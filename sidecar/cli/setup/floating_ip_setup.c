@@ -29,7 +29,7 @@ static void warn(const struct problem *problem, const char *consequence)
 /* ---------------------------------------------------------------- enable */
 
 /* Has a member published @wanted as its address? Host names and empty addresses are skipped. */
-static bool is_published(const struct membership_rows *members, const struct address *wanted)
+static bool is_published(const struct member_rows *members, const struct address *wanted)
 {
     struct address address;
 
@@ -40,7 +40,7 @@ static bool is_published(const struct membership_rows *members, const struct add
 }
 
 /* False: the holder has published no address that answers on @interface. */
-static bool find_holder_mac(const struct floating_ip_setup *s, const struct membership_rows *members,
+static bool find_holder_mac(const struct floating_ip_setup *s, const struct member_rows *members,
                             const struct interface *interface, char ret[NEIGHBOUR_MAC_TEXT_SIZE])
 {
     struct address address;
@@ -53,7 +53,7 @@ static bool find_holder_mac(const struct floating_ip_setup *s, const struct memb
 }
 
 /* Does the holder's sidecar say that @address moves with the lease? */
-static bool holder_manages(const struct membership_rows *members, const struct address *address)
+static bool holder_manages(const struct member_rows *members, const struct address *address)
 {
     for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
         if (m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(address)))
@@ -66,14 +66,13 @@ static bool holder_manages(const struct membership_rows *members, const struct a
  * floating IP already. That exception does not apply if a member has published the address as its own, unless
  * this host publishes it, too.
  */
-static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *db,
+static int refuse_if_in_use(const struct floating_ip_setup *s, struct session *reader,
                             const struct interface *interface, const struct address *address, bool is_new)
 {
-    _cleanup_(membership_rows_deinit) struct membership_rows members = {};
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
     char holder_mac[NEIGHBOUR_MAC_TEXT_SIZE] = "", mac[NEIGHBOUR_MAC_TEXT_SIZE];
     bool other_holds = membership_other_holds(s->lease, s->config);
-    int code = other_holds ? session_read_members(db, false, s->config->name, &members.list, &members.count)
-                           : CLI_OK;
+    int code = other_holds ? session_read_members(reader, false, &members) : CLI_OK;
 
     if (code != CLI_OK)
         return code;
@@ -176,7 +175,7 @@ static bool sidecar_has_them(const struct floating_ip_setup *s)
            !wordlist_has(changes.need_setup, "floating_ip");
 }
 
-int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, bool is_new)
+int floating_ip_setup_verify(struct floating_ip_setup *s, struct session *reader, bool is_new)
 {
     const struct floating_ip_list ips = config_floating_ips(&s->config->floating_ip);
     _cleanup_(interfaces_deinit) struct interfaces host = {};
@@ -217,7 +216,7 @@ int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, b
         else if (problem.text[0])
             warn(&problem, "This member cannot be elected");
         else if (!sidecar_has_them(s))
-            r = refuse_if_in_use(s, db, interface, &ip->address, is_new);
+            r = refuse_if_in_use(s, reader, interface, &ip->address, is_new);
     }
     return r;
 }

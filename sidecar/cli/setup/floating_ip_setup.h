@@ -2,6 +2,7 @@
 /* What enable and disable do about the floating IPs (R19). */
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/setup/plan.h"
 
 /* The caller sets the first block. The rest begins as zero. */
@@ -18,7 +19,7 @@ struct floating_ip_setup {
  * @is_new to the configuration or to the leader, and else gives a warning. CLI_OK, or an exit code after a
  * message on stderr.
  */
-int floating_ip_setup_verify(struct floating_ip_setup *setup, struct blocking *db, bool is_new);
+int floating_ip_setup_verify(struct floating_ip_setup *setup, struct session *reader, bool is_new);
 
 /* The file of another lease on this host that has @address, until the next call; NULL: none. */
 const char *floating_ip_setup_find_other_lease(const struct config *config, const struct address *address);

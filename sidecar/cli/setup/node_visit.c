@@ -4,6 +4,7 @@
 
 #include "cli/setup/admin.h"
 #include "cli/setup/setup.h"
+#include "cli/sidecar_login.h"
 #include "database/sql/node_sql.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
@@ -52,8 +53,7 @@ static void describe_unseen(struct blocking *admin, const bool seen[NODES_MAX], 
 }
 
 struct visitor {
-    const struct cli_options *options;
-    const struct config *config;
+    const struct session *admin;
     const char *cluster;
     bool as_sidecar;
     node_visit_fn *read;
@@ -66,32 +66,33 @@ static bool visit_endpoint(struct visitor *v, const char *endpoint)
 {
     struct blocking_error error = {};
     _cleanup_(blocking_closep) struct blocking *db =
-        v->as_sidecar ? session_try_login(v->config, endpoint, LIMIT_NS, &error) : NULL;
+        v->as_sidecar ? sidecar_login_try(v->admin->config, endpoint, LIMIT_NS, &error) : NULL;
 
-    db = db ?: admin_try_endpoint(v->options, v->config, endpoint, LIMIT_NS, &error);
+    db = db ?: admin_try_endpoint(v->admin, endpoint, LIMIT_NS, &error);
     bool is_member =
         db && blocking_facts(db)->primary && strcmp(blocking_facts(db)->cluster, v->cluster) == 0;
     uint64_t index = is_member ? read_index(db) : NODES_MAX;
 
     if (index < NODES_MAX && !v->seen[index])
         v->read(db, v->context);
-    if (db && blocking_failed_read(db, &error) == BLOCKING_OK) {
+    if (db && !blocking_has_failed(db)) {
         v->seen[index] = true;
         return index < NODES_MAX;
     }
+    if (db)
+        error = blocking_take_error(db);
     if (error.text[0])
-        fprintf(node_visit_notes(v->options), "Note: could not look at %s: %s\n", endpoint, error.text);
+        fprintf(node_visit_notes(v->admin->options), "Note: could not look at %s: %s\n", endpoint,
+                error.text);
     return false;
 }
 
-struct node_visit node_visit_all(const struct cli_options *o, const struct config *c, struct blocking *admin,
-                                 node_visit_fn *read, void *context)
+struct node_visit node_visit_all(struct session *s, node_visit_fn *read, void *context)
 {
-    struct visitor v = {.options = o,
-                        .config = c,
-                        .cluster = blocking_facts(admin)->cluster,
-                        .read = read,
-                        .context = context};
+    const struct config *c = s->config;
+    struct blocking *admin = s->db;
+    struct visitor v = {
+        .admin = s, .cluster = blocking_facts(admin)->cluster, .read = read, .context = context};
     struct node_visit visit = {.nodes = 1, .is_complete = true};
 
     read(admin, context);

@@ -6,7 +6,7 @@
  */
 #include <stdio.h>
 
-#include "cli/cli.h"
+#include "cli/session.h"
 
 struct node_visit {
     uint64_t nodes, unseen; /* of the cluster's present members */
@@ -24,5 +24,4 @@ static inline FILE *node_visit_notes(const struct cli_options *options)
 typedef void node_visit_fn(struct blocking *db, void *context);
 
 /* Calls @read for @admin, and once for each other node. Afterwards, call session_require_reads(@admin). */
-struct node_visit node_visit_all(const struct cli_options *options, const struct config *config,
-                                 struct blocking *admin, node_visit_fn *read, void *context);
+struct node_visit node_visit_all(struct session *admin, node_visit_fn *read, void *context);

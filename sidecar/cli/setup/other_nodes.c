@@ -102,19 +102,18 @@ static int print_repairs(const struct findings *f, const char *own_name)
     return r;
 }
 
-int other_nodes_verify(const struct config *c, const char *password, struct blocking *admin, char *ret_note,
-                       size_t size)
+int other_nodes_verify(struct session *admin, const char *password, char *ret_note, size_t size)
 {
     static struct check_facts facts;
     static struct findings findings;
-    const struct collect_login login = {.config = c, .password = password, .limit_ns = LIMIT_NS};
-    const struct worker_facts own = *blocking_facts(admin);
+    const struct collect_login login = {.config = admin->config, .password = password, .limit_ns = LIMIT_NS};
+    const struct worker_facts own = *blocking_facts(admin->db);
     uint64_t nodes = 0;
 
     ret_note[0] = '\0';
     if (!own.galera)
         return CLI_OK;
-    _cleanup_(table_freep) struct table *view = blocking_query_or_null(admin, NODE_CLUSTER_SIZE_SQL);
+    _cleanup_(table_freep) struct table *view = blocking_query_or_null(admin->db, NODE_CLUSTER_SIZE_SQL);
     int r = session_require_reads(admin, "all is installed, but the other nodes were not checked");
 
     if (r != CLI_OK || (table_u64(view, 0, 1, &nodes) && nodes == 1))

@@ -308,13 +308,12 @@ static json_t *make_json(const struct cli_options *o, const struct config *c, js
 }
 
 /* The "DRY RUN" lines go to stderr, so that stdout has only the plan. */
-static int run_dry(const struct cli_options *o, plan_verb_fn verb)
+static int run_dry(struct session *s, plan_verb_fn verb)
 {
     json_auto_t *lines = json_array();
-    const struct config *config;
 
     fputs("DRY RUN: nothing will be changed.\n", stderr);
-    int code = verb(o, lines, &config);
+    int code = verb(s, lines);
 
     plan_begin_result();
     fflush(stdout);
@@ -325,26 +324,27 @@ static int run_dry(const struct cli_options *o, plan_verb_fn verb)
     return code;
 }
 
-int plan_json_run_verb(const struct cli_options *o, plan_verb_fn verb)
+int plan_json_run_verb(struct session *s, plan_verb_fn verb)
 {
-    static struct cli_options plain; /* without --json, because enable passes its options on to init */
-    const struct config *config;
+    const struct cli_options *o = s->options;
+    struct cli_options plain = *o; /* without --json, because enable passes its options on to init */
 
     if (!o->json)
-        return o->dry_run ? run_dry(o, verb) : verb(o, NULL, &config);
+        return o->dry_run ? run_dry(s, verb) : verb(s, NULL);
     _cleanup_(closep) int out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     json_auto_t *lines = json_array();
 
     if (out < 0 || !lines || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
         return output_fail(CLI_FAILED, "the output cannot be prepared: %m. Nothing was changed");
-    plain = *o;
     plain.json = false;
     plain.yes = true; /* a program cannot answer */
-    int code = verb(&plain, lines, &config);
+    s->options = &plain;
+    int code = verb(s, lines);
 
+    s->options = o;
     fflush(stdout);
     dup2(out, STDOUT_FILENO);
-    int r = output_json(stdout, make_json(o, config, lines, code));
+    int r = output_json(stdout, make_json(o, s->config, lines, code));
 
     return code != CLI_OK ? code : r;
 }

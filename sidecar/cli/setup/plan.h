@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stddef.h>
 
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "controller/systemd/unit_set.h"
 #include "util/subprocess.h"
 
@@ -70,9 +70,8 @@ int plan_systemctl_now(const char *const arguments[]);
 
 /* --json of enable and disable. Their ordinary output, and that of their children, goes to stderr. */
 
-/* @lines is for struct plan. @ret_config has no name if the verb could not load it. */
-typedef int (*plan_verb_fn)(const struct cli_options *options, json_t *lines,
-                            const struct config **ret_config);
+/* @lines is for struct plan. */
+typedef int (*plan_verb_fn)(struct session *session, json_t *lines);
 
 /* Runs @verb, with or without --json. Returns its exit code. */
-int plan_json_run_verb(const struct cli_options *options, plan_verb_fn verb);
+int plan_json_run_verb(struct session *session, plan_verb_fn verb);

@@ -6,14 +6,14 @@
  *
  * Each function returns CLI_OK, or an exit code after a line on stderr. @told: with --restored.
  */
-#include "cli/cli.h"
+#include "cli/session.h"
 
 /* Refuses while a load may still run. It only reads. */
-int raise_epoch_require_ended_load(struct blocking *db, bool told);
+int raise_epoch_require_ended_load(struct session *admin, bool told);
 
 /* Call before the schema is repaired: that would let members claim what is not marked as restored. */
-int raise_epoch_prepare(struct blocking *db, const struct config *config, bool told);
+int raise_epoch_prepare(struct session *admin, bool told);
 
 /* Reopens all leases from a dump. Raises the epoch of this host's lease also if it looks restored, or if
  * @told. */
-int raise_epoch_after_restore(struct blocking *db, const struct config *config, bool told);
+int raise_epoch_after_restore(struct session *admin, bool told);

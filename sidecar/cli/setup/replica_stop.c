@@ -64,16 +64,17 @@ static int stop(const struct cli_options *o, struct blocking *db, const char *si
                                    "--replicas-ready");
 }
 
-int replica_stop_at_sign(const struct cli_options *o, const struct config *c, struct blocking *admin)
+int replica_stop_at_sign(struct session *admin)
 {
+    const struct cli_options *o = admin->options;
     char account[REPLICAS_ACCOUNT_SIZE] = "";
     struct signs signs = {};
 
     if (o->replicas_ready)
         return CLI_OK;
-    struct node_visit visit = node_visit_all(o, c, admin, read_node, &signs);
+    struct node_visit visit = node_visit_all(admin, read_node, &signs);
     bool may_have_log = signs.has_binary_log || !visit.is_complete;
-    bool accounts_unseen = may_have_log && !replicas_find_account(admin, account);
+    bool accounts_unseen = may_have_log && !replicas_find_account(admin->db, account);
     int r = session_require_reads(admin, "cannot tell whether there are replicas, so nothing was changed");
 
     if (r != CLI_OK)
@@ -82,7 +83,7 @@ int replica_stop_at_sign(const struct cli_options *o, const struct config *c, st
         snprintf(signs.text, sizeof signs.text,
                  "%s has REPLICATION SLAVE, so a node may have an asynchronous replica", account);
     if (signs.text[0])
-        return stop(o, admin, signs.text);
+        return stop(o, admin->db, signs.text);
     print_unseen(node_visit_notes(o), &visit, accounts_unseen);
     return CLI_OK;
 }

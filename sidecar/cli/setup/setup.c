@@ -16,6 +16,7 @@
 #include "cli/setup/dba.h"
 #include "cli/setup/enable_room.h"
 #include "cli/setup/unreached.h"
+#include "cli/sidecar_login.h"
 #include "controller/hook/pid_directory.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -150,18 +151,13 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
 bool setup_probe_node(const struct config *c, const char *text, const char *cluster,
                       struct blocking_error *ret_error)
 {
-    static char password[ENDPOINT_PASSWORD_MAX + 1];
+    _cleanup_(sidecar_login_deinit) struct sidecar_login login = {};
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_config k;
 
     *ret_error =
         (struct blocking_error){.error = WORKER_ERROR_PASSWORD_FILE, .text = "password_file is unusable"};
-    config_get_connection(c, text, &k);
-    k.password = password;
-    k.limit_ns = PROBE_TIMEOUT_NS;
-    k.run_dir = NULL; /* no back-off between the tries */
-    if ((c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK) ||
-        open_node(&k, &db, ret_error) != BLOCKING_OK)
+    if (!sidecar_login_init(&login, c, text, PROBE_TIMEOUT_NS) ||
+        open_node(&login.connection, &db, ret_error) != BLOCKING_OK)
         return false;
     *ret_error =
         (struct blocking_error){.error = WORKER_ERROR_OTHER_CLUSTER, .text = "it is in another cluster"};
@@ -172,7 +168,7 @@ static void print_left_out(struct first_host *f, const char *endpoint, const str
 {
     struct problem cause;
 
-    if (unreached_explain(f->db, endpoint, error, &cause)) {
+    if (unreached_explain(f->admin, endpoint, error, &cause)) {
         problem_print(stdout, "%s is left out: %s\n%s", endpoint, cause.text, cause.remedy);
         return;
     }
@@ -180,19 +176,16 @@ static void print_left_out(struct first_host *f, const char *endpoint, const str
     f->has_tls_failure |= error->error == CR_SSL_CONNECTION_ERROR;
 }
 
-static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
+static int keep_usable_nodes(struct first_host *f, const struct config *config)
 {
     struct config *s = &f->values;
-    static struct config config;
+
     struct blocking_error error;
     size_t count = 0;
-    int r = session_load_config(o, false, &config);
 
-    if (r != CLI_OK)
-        return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
         if (starts_with(s->endpoints[i], "unix:") ||
-            setup_probe_node(&config, s->endpoints[i], f->cluster, &error))
+            setup_probe_node(config, s->endpoints[i], f->cluster, &error))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
         else
             print_left_out(f, s->endpoints[i], &error);
@@ -201,7 +194,7 @@ static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
     s->own_node_first = count > 1;
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
-    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->given->tls_ca[0]) {
+    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !f->admin->options->given->tls_ca[0]) {
         s->tls_ca[0] = s->tls_fingerprint[0] = s->tls_proof_for[0] = '\0';
         s->tls_by_password = false;
     }
@@ -210,13 +203,13 @@ static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
 
 static void warn_about_missing_nodes(const struct first_host *f)
 {
-    const struct config *s = &f->values, *c = f->config;
+    const struct config *s = &f->values, *c = f->admin->config;
     struct problem closed;
 
     if (f->has_left_out)
         printf("To add a node that is left out, list it in endpoints in %s, %s.%s%s Then repeat this "
                "command.\n",
-               f->options->config_path,
+               f->admin->options->config_path,
                f->has_tls_failure ? "by the name or address in its certificate" : "once it can be reached",
                s->endpoint_count == 1 ? " Set own_node_first = true." : "",
                s->tls_ca[0] || s->tls_by_password || !s->tls ? "" : " Set tls_ca or tls_by_password.");
@@ -227,33 +220,33 @@ static void warn_about_missing_nodes(const struct first_host *f)
             setup_subject(c), config_driver(c)->words->stops,
             f->lacks_tls ? " To avoid this, use TLS between the hosts (--tls-ca FILE)." : "");
     /* With a loopback address in bind_address, a node announces no address. So no probe has failed. */
-    if (unreached_is_closed(f->db, &closed))
+    if (unreached_is_closed(f->admin, &closed))
         problem_print(stdout, "Note: no other host can use the server at %s: it %s\n%s",
-                      blocking_endpoint(f->db), closed.text, closed.remedy);
+                      blocking_endpoint(f->admin->db), closed.text, closed.remedy);
 }
 
 /* Checks whether init failed because another host, enabled at the same time, has made the account first. */
 static int handle_init_failure(const struct first_host *f)
 {
-    blocking_set_timeout(f->db, PROBE_TIMEOUT_NS);
-    struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD_FILE);
+    blocking_set_timeout(f->admin->db, PROBE_TIMEOUT_NS);
+    struct setup_logins logins = setup_compare_logins(f->admin->db, SETUP_USER, SETUP_PASSWORD_FILE);
 
-    if (session_require_reads(f->db, "cannot read the sidecars' accounts") != CLI_OK ||
+    if (session_require_reads(f->admin, "cannot read the sidecars' accounts") != CLI_OK ||
         logins.other_password == 0)
         return CLI_FAILED; /* init has printed the reason */
     if (f->made_password && logins.same_password == 0)
         unlink(SETUP_PASSWORD_FILE);
-    return setup_refuse_second_host(f->options, f->db);
+    return setup_refuse_second_host(f->admin);
 }
 
 /* Runs init unless a DBA has done its work. Then finds the nodes that the sidecar can use. */
 static int prepare_database(void *context)
 {
     struct first_host *f = context;
-    struct cli_options init = *f->options;
+    struct cli_options init = *f->admin->options;
 
     /* Use a temporary name, so that the service and verbs without --lease do not find the file yet. */
-    if (snprintf(init.config_path, sizeof init.config_path, "%s.new", f->options->config_path) >=
+    if (snprintf(init.config_path, sizeof init.config_path, "%s.new", f->admin->options->config_path) >=
         (int)sizeof init.config_path)
         return CLI_USAGE;
     if (!init.timeout_given)
@@ -262,11 +255,11 @@ static int prepare_database(void *context)
     int r = write_config(&f->values, init.config_path);
 
     if (r == CLI_OK && !dba_has_prepared(&init))
-        r = verb_init_previewed(&init);
+        r = session_run(verb_init_previewed, &init);
     if (r == CLI_FAILED)
         r = handle_init_failure(f);
     if (r == CLI_OK)
-        r = keep_usable_nodes(f, &init);
+        r = keep_usable_nodes(f, f->admin->config);
     unlink(init.config_path);
     return r;
 }
@@ -274,17 +267,17 @@ static int prepare_database(void *context)
 static int install_config(void *context)
 {
     struct first_host *f = context;
-    int r = write_config(&f->values, f->options->config_path);
+    int r = write_config(&f->values, f->admin->options->config_path);
 
     warn_about_missing_nodes(f);
-    return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
+    return r == CLI_OK ? service_load_config(f->admin, true) : r;
 }
 
 /* Loads the configuration from @text. The rest of the plan needs it, but the file is not written yet. */
 static int load_planned_config(const struct first_host *f, const char *text)
 {
     static struct config_errors errors;
-    int r = config_edit_load(text, f->options->config_path, f->config, &errors);
+    int r = config_edit_load(text, f->admin->options->config_path, f->admin->config, &errors);
 
     if (r < 0)
         return output_fail(CLI_FAILED, "cannot check the configuration: %s", strerror(-r));
@@ -295,8 +288,8 @@ static int load_planned_config(const struct first_host *f, const char *text)
 
 static int plan_password(struct plan *plan, struct first_host *f)
 {
-    if (dba_has_prepared(f->options))
-        return dba_plan(plan, f->options, f->db, f->name);
+    if (dba_has_prepared(f->admin->options))
+        return dba_plan(plan, f->admin, f->name);
     if (!fsio_exists(SETUP_PASSWORD_FILE))
         plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
     return CLI_OK;
@@ -304,7 +297,7 @@ static int plan_password(struct plan *plan, struct first_host *f)
 
 static int plan_database_and_config(struct plan *plan, struct first_host *f)
 {
-    const struct cli_options *o = f->options;
+    const struct cli_options *o = f->admin->options;
     char text[TEXT_MAX];
 
     if (!format_config_or_fail(&f->values, o->config_path, text))
@@ -321,13 +314,13 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     int r = load_planned_config(f, text);
 
     if (r == CLI_OK)
-        r = enable_room_verify(o, f->config, f->db);
-    return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
+        r = enable_room_verify(f->admin);
+    return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(f->admin);
 }
 
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
 {
-    const struct cli_options *o = f->options;
+    const struct cli_options *o = f->admin->options;
     struct config *s = &f->values;
     char ca[CONFIG_PATH_MAX] = "";
 
@@ -342,7 +335,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
         strcpy(s->controller_unit, units->names);
     pid_directory_choose_owner(s->scripts.pid_file, s->scripts.run_as, s->scripts.pid_dir_owner,
                                sizeof s->scripts.pid_dir_owner);
-    int r = setup_probe(o, s, &f->db, ca, sizeof ca);
+    int r = setup_probe(f->admin, s, ca, sizeof ca);
 
     if (r == CLI_OK)
         r = plan_password(plan, f);
@@ -357,7 +350,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "it:\n" ENDPOINT_FINGERPRINT_COMMAND,
             ca);
     f->lacks_tls = s->tls && !ca[0] && !s->tls_by_password;
-    strcpy(f->cluster, blocking_facts(f->db)->cluster);
+    strcpy(f->cluster, blocking_facts(f->admin->db)->cluster);
     if (s->tls_ca[0] || (ca[0] && s->endpoint_count > 1 && s->tls))
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, s->tls_ca);
     else

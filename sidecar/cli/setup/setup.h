@@ -5,7 +5,7 @@
  * One configuration serves all hosts. The file is put in place only after init has run, so it is never
  * incomplete. An interrupted setup starts again from the beginning, and keeps the existing password.
  */
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "cli/setup/units.h"
 #include "config/config.h"
 
@@ -24,22 +24,20 @@ void setup_print_command(const struct cli_options *options, const struct config_
 /* The text of the file; false: it does not fit. */
 bool setup_format_config(const struct config *values, char *buf, size_t size);
 
-/* The state of the steps. The caller sets the first two fields, and closes @db. */
+/* The state of the steps. The caller sets the first field. */
 struct first_host {
-    const struct cli_options *options;
-    struct config *config;
-    struct blocking *db;  /* as the administrator, or see dba.h */
-    struct config values; /* for the new file: those of the flags, and what the server has shown */
-    bool has_left_out;    /* a node has failed its probe */
-    bool has_tls_failure; /* ... at its certificate */
-    bool lacks_tls;       /* so the other nodes were not tried */
+    struct session *admin; /* logs in as the administrator, or see dba.h */
+    struct config values;  /* for the new file: those of the flags, and what the server has shown */
+    bool has_left_out;     /* a node has failed its probe */
+    bool has_tls_failure;  /* ... at its certificate */
+    bool lacks_tls;        /* so the other nodes were not tried */
     char name[LEASE_NAME_MAX + 1], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
 };
 
 /*
- * Plans the steps that make options->config_path and prepare the database. Fills in @first->config as it will
- * be. CLI_OK, or an exit code after a line on stderr.
+ * Plans the steps that make options->config_path and prepare the database. Loads that configuration, as it
+ * will be. CLI_OK, or an exit code after a line on stderr.
  */
 int setup_plan(struct plan *plan, struct first_host *first, const struct units *units);
 
@@ -51,8 +49,7 @@ bool setup_probe_node(const struct config *config, const char *text, const char 
 /* The rest is in setup_probe.c. */
 
 /* Finds the server, and fills in endpoints, address and ttl. @ca: the file with the servers' CA; "": none. */
-int setup_probe(const struct cli_options *options, struct config *values, struct blocking **ret_db, char *ca,
-                size_t size);
+int setup_probe(struct session *admin, struct config *values, char *ca, size_t size);
 
 /* The accounts of @user: how many log in with the password on this host, and how many with another one. */
 struct setup_logins {
@@ -62,7 +59,7 @@ struct setup_logins {
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
 
 /* Prints how to copy the configuration of the first host. Returns CLI_FAILED. */
-int setup_refuse_second_host(const struct cli_options *options, struct blocking *db);
+int setup_refuse_second_host(struct session *admin);
 
 /* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
 const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);

@@ -9,6 +9,7 @@
 #include <sys/un.h>
 
 #include "cli/check/check.h"
+#include "cli/session.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
@@ -143,10 +144,10 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
                        path, path);
 }
 
-static int query_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
+static int query_text(struct session *admin, const char *sql, size_t column, char *buf, size_t size)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = session_query(db, "cannot query the database", &t, "%s", sql);
+    int r = session_query(admin, "cannot query the database", &t, "%s", sql);
 
     utf8_copy(buf, size, r == CLI_OK ? table_text(t, 0, column) : "");
     return r;
@@ -194,11 +195,12 @@ const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX 
  * The advice repeats the user's command. That joins the lease if the copied files have it, or else creates
  * it.
  */
-int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
+int setup_refuse_second_host(struct session *admin)
 {
+    const struct cli_options *o = admin->options;
     char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
 
-    query_text(db, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
+    query_text(admin, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
     output_error("another host of this cluster has been enabled, and has the sidecars' password. Copy "
                  "its configuration and enable this host with it:");
     fprintf(stderr, "    scp -rp %s:/etc/galera-lease /etc/\n", setup_format_scp_host(address, host));
@@ -211,12 +213,13 @@ int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
-static int verify_is_first_host(const struct cli_options *o, struct blocking *db)
+static int verify_is_first_host(struct session *admin)
 {
-    struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD_FILE);
-    int r = session_require_reads(db, "cannot tell whether another host is enabled, so nothing was changed");
+    struct setup_logins logins = setup_compare_logins(admin->db, SETUP_USER, SETUP_PASSWORD_FILE);
+    int r =
+        session_require_reads(admin, "cannot tell whether another host is enabled, so nothing was changed");
 
-    if (r != CLI_OK || logins.total == 0 || o->change_password)
+    if (r != CLI_OK || logins.total == 0 || admin->options->change_password)
         return r;
     bool has_password =
         fsio_exists(SETUP_PASSWORD_FILE) && (logins.same_password > 0 || logins.other_password == 0);
@@ -224,8 +227,8 @@ static int verify_is_first_host(const struct cli_options *o, struct blocking *db
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r != CLI_OK || has_password)
         return r;
-    if (blocking_facts(db)->schema != WORKER_SCHEMA_NONE)
-        return setup_refuse_second_host(o, db);
+    if (blocking_facts(admin->db)->schema != WORKER_SCHEMA_NONE)
+        return setup_refuse_second_host(admin);
     return output_fail(CLI_FAILED,
                        "the account " SETUP_USER " exists with a password that this host lacks, but no "
                        "database galera_lease was seen. Nothing was changed\n"
@@ -234,13 +237,13 @@ static int verify_is_first_host(const struct cli_options *o, struct blocking *db
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
-static int verify_cluster(const struct cli_options *o, struct blocking *db)
+static int verify_cluster(struct session *admin)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
-    if (!o->accept_cluster && cluster_is_other(db, accepted))
-        return admin_refuse_cluster(db, accepted);
-    return session_require_reads(db,
+    if (!admin->options->accept_cluster && cluster_is_other(admin->db, accepted))
+        return admin_refuse_cluster(admin->db, accepted);
+    return session_require_reads(admin,
                                  "cannot tell which cluster the leases belong to, so nothing was changed");
 }
 
@@ -278,13 +281,15 @@ static void find_network(struct config *s)
 }
 
 /* The CA that the server trusts has usually signed the certificates of the other nodes too. */
-static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
+static int find_ca(struct session *admin, char *buf, size_t size)
 {
+    const struct cli_options *o = admin->options;
+
     if (o->given->tls_ca[0]) {
         snprintf(buf, size, "%s", o->given->tls_ca);
         return CLI_OK;
     }
-    return query_text(db, NODE_CA_FILE_SQL, 0, buf, size);
+    return query_text(admin, NODE_CA_FILE_SQL, 0, buf, size);
 }
 
 /* Would the sidecars get a short password? One that enable makes is long enough. */
@@ -301,63 +306,65 @@ static bool has_short_password(const struct cli_options *o)
 }
 
 /* Does an earlier lease use an account that cannot log in from other hosts? Only a flag may widen that. */
-static bool keeps_local_account(const struct cli_options *o, struct blocking *db)
+static bool keeps_local_account(struct session *admin)
 {
+    const struct cli_options *o = admin->options;
+
     if (o->account_host || o->given->endpoint_count > 0 || dba_has_prepared(o))
         return false;
     _cleanup_(table_freep) struct table *hosts =
-        blocking_query_or_null(db, blocking_dialect(db)->accounts->hosts, SETUP_USER);
+        blocking_query_or_null(admin->db, blocking_dialect(admin->db)->accounts->hosts, SETUP_USER);
 
     return hosts && hosts->rows == 1 && table_equals(hosts, 0, 0, "localhost");
 }
 
 /* NULL: the sidecars can verify the servers' own certificates. */
-static const char *why_no_tls_by_password(const struct cli_options *o, struct blocking *db)
+static const char *why_no_tls_by_password(struct session *admin)
 {
     if (!password_tls_is_supported())
         return "this host's Connector/C is older than " PASSWORD_TLS_CONNECTOR;
-    if (has_short_password(o))
+    if (has_short_password(admin->options))
         return "the sidecars' password has fewer than 32 characters";
-    return keeps_local_account(o, db) ? "the sidecars' account may log in only from localhost" : NULL;
+    return keeps_local_account(admin) ? "the sidecars' account may log in only from localhost" : NULL;
 }
 
-static int choose_tls_by_password(const struct cli_options *o, struct blocking *db, struct config *s)
+static int choose_tls_by_password(struct session *admin, struct config *s)
 {
     char makes_certificate[4];
 
-    if (blocking_facts(db)->server != SERVER_MARIADB || o->given->tls_fingerprint[0])
+    if (blocking_facts(admin->db)->server != SERVER_MARIADB || admin->options->given->tls_fingerprint[0])
         return CLI_OK;
-    int r = query_text(db, NODE_MAKES_CERTIFICATE_SQL, 0, makes_certificate, sizeof makes_certificate);
+    int r = query_text(admin, NODE_MAKES_CERTIFICATE_SQL, 0, makes_certificate, sizeof makes_certificate);
 
     if (r != CLI_OK || strcmp(makes_certificate, "1") != 0)
         return r;
-    const char *obstacle = why_no_tls_by_password(o, db);
+    const char *obstacle = why_no_tls_by_password(admin);
 
     s->tls_by_password = !obstacle;
     if (!obstacle)
         strcpy(s->tls_proof_for, SETUP_USER);
     else
         output_error("warning: the servers' own certificates are not used (tls_by_password): %s", obstacle);
-    return session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
+    return session_require_reads(admin, "cannot read the sidecars' accounts, so nothing was changed");
 }
 
-static int find_endpoints(const struct cli_options *o, struct blocking *db, struct config *s, char *ca,
-                          size_t size)
+static int find_endpoints(struct session *admin, struct config *s, char *ca, size_t size)
 {
+    const struct cli_options *o = admin->options;
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
-    int r = query_text(db, NODE_ADDRESSES_SQL, 1, addresses, sizeof addresses);
+    int r = query_text(admin, NODE_ADDRESSES_SQL, 1, addresses, sizeof addresses);
 
     if (r == CLI_OK)
-        r = query_text(db, NODE_PORT_SQL, 0, port, sizeof port);
+        r = query_text(admin, NODE_PORT_SQL, 0, port, sizeof port);
     if (r == CLI_OK)
-        r = find_ca(o, db, ca, size);
+        r = find_ca(admin, ca, size);
     if (r == CLI_OK && !ca[0] && o->given->tls)
-        r = choose_tls_by_password(o, db, s);
+        r = choose_tls_by_password(admin, s);
     if (r != CLI_OK)
         return r;
     if (!ca[0] && o->given->tls && !s->tls_by_password)
         return CLI_OK;
-    if (!o->given->tls && !blocking_facts(db)->auth_restricted)
+    if (!o->given->tls && !blocking_facts(admin->db)->auth_restricted)
         return output_fail(CLI_FAILED,
                            "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
                            "a fake server. Nothing was changed\n"
@@ -377,15 +384,15 @@ static int find_endpoints(const struct cli_options *o, struct blocking *db, stru
     return CLI_OK;
 }
 
-static int find_ttl(struct blocking *db, struct config *s)
+static int find_ttl(struct session *admin, struct config *s)
 {
     static const struct config defaults;
     char options[2 * TABLE_CELL_MAX];
     uint64_t stall_ns = 0;
-    int r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 0, options, TABLE_CELL_MAX);
+    int r = query_text(admin, NODE_PROVIDER_OPTIONS_SQL, 0, options, TABLE_CELL_MAX);
 
     if (r == CLI_OK)
-        r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
+        r = query_text(admin, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
     uint64_t ttl_s =
         check_node_death_stall_ns(options, &stall_ns) ? check_ttl_needed_s(&defaults, stall_ns) : 0;
 
@@ -393,25 +400,25 @@ static int find_ttl(struct blocking *db, struct config *s)
     return r;
 }
 
-int setup_probe(const struct cli_options *o, struct config *s, struct blocking **ret_db, char *ca,
-                size_t size)
+int setup_probe(struct session *admin, struct config *s, char *ca, size_t size)
 {
-    static struct config login;
+    const struct cli_options *o = admin->options;
+    struct config *login = admin->config; /* it has no name until the planned one is loaded */
+    const struct blocking *db = admin->db;
 
     if (!find_server(o, s->endpoints[0], sizeof s->endpoints[0]))
         return CLI_USAGE;
     s->endpoint_count = 1;
-    strcpy(login.endpoints[0], s->endpoints[0]);
-    login.tls = o->given->tls;
-    strcpy(login.tls_proof_for, SETUP_USER); /* a DBA's script has created its proof account */
-    strcpy(login.tls_fingerprint, o->given->tls_fingerprint);
-    login.experimental_pxc = o->given->experimental_pxc;
-    strcpy(login.tls_ca, o->given->tls_ca);
-    int r = admin_open(o, &login, ret_db);
+    strcpy(login->endpoints[0], s->endpoints[0]);
+    login->tls = o->given->tls;
+    strcpy(login->tls_proof_for, SETUP_USER); /* a DBA's script has created its proof account */
+    strcpy(login->tls_fingerprint, o->given->tls_fingerprint);
+    login->experimental_pxc = o->given->experimental_pxc;
+    strcpy(login->tls_ca, o->given->tls_ca);
+    int r = admin_connect(admin);
 
     if (r != CLI_OK)
         return r;
-    struct blocking *db = *ret_db;
 
     if (!blocking_facts(db)->galera)
         return output_fail(CLI_FAILED,
@@ -423,14 +430,14 @@ int setup_probe(const struct cli_options *o, struct config *s, struct blocking *
         return output_fail(
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",
             blocking_endpoint(db));
-    r = verify_cluster(o, db);
+    r = verify_cluster(admin);
     if (r == CLI_OK && !dba_has_prepared(o))
-        r = verify_is_first_host(o, db);
+        r = verify_is_first_host(admin);
     if (r == CLI_OK)
-        r = find_endpoints(o, db, s, ca, size);
+        r = find_endpoints(admin, s, ca, size);
     if (lists_all_nodes(o))
         s->endpoint_count = 1;
     for (size_t i = 0; i < o->given->endpoint_count; i++)
         add_endpoint(s, o->given->endpoints[i]);
-    return r == CLI_OK ? find_ttl(db, s) : r;
+    return r == CLI_OK ? find_ttl(admin, s) : r;
 }

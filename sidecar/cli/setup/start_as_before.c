@@ -31,9 +31,9 @@ static int refuse(const char *reason, const char *remedy)
     return output_fail(CLI_FAILED, "%s. Nothing was changed\n%s", reason, remedy);
 }
 
-int start_as_before_verify(const struct cli_options *o, const struct config *c, const struct service *service)
+int start_as_before_verify(struct session *s, const struct service *service)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    const struct config *c = s->config;
     struct problem problem = {};
     struct membership lease;
 
@@ -42,7 +42,7 @@ int start_as_before_verify(const struct cli_options *o, const struct config *c, 
                                 "--start-as-before is only for a start script (--promote)");
     if (scripts_find_problem(&c->scripts, &problem))
         return refuse(problem.text, problem.remedy);
-    int r = session_open_current(o, c, &db) ?: membership_read(db, c, &lease);
+    int r = session_connect(s, SESSION_CURRENT) ?: membership_read(s, &lease);
 
     if (r != CLI_OK || membership_retired_here(&lease, c))
         return r;
@@ -51,18 +51,18 @@ int start_as_before_verify(const struct cli_options *o, const struct config *c, 
                       advise("run {disable} on those hosts first. For a dead one: {forget} --member NAME"));
     if (lease.held && !service->running) /* a sidecar on another host may have our name */
         return refuse("the lease is held, but no sidecar runs here", advise("see {list}"));
-    if (lease.held || o->dry_run)
+    if (lease.held || s->options->dry_run)
         return CLI_OK;
     /* R4: watch the free row first. If another member takes it meanwhile, the retirement will fail. */
-    return membership_watch_free_row(db, o, c, &(struct lease_version){}) == LIVENESS_UNKNOWN
+    return membership_watch_free_row(s, &(struct lease_version){}) == LIVENESS_UNKNOWN
                ? refuse("it is unknown whether another member leads", "repeat this command")
                : CLI_OK;
 }
 
-int start_as_before_retire(const struct cli_options *o, const struct config *c)
+int start_as_before_retire(struct session *s)
 {
     bool retired = false;
-    int r = membership_retire(o, c, &retired);
+    int r = membership_retire(s, &retired);
 
     if (r != CLI_OK || retired)
         return r;

@@ -71,13 +71,13 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
 }
 
 /* A failed read explains nothing. */
-static struct listening read_listening(struct blocking *db)
+static struct listening read_listening(struct session *s)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct listening server = {};
 
-    blocking_set_timeout(db, max_u64(blocking_time_left_ns(db), READ_LIMIT_NS));
-    if (session_query(db, "warning: cannot read where the server listens", &t, NODE_LISTENING_SQL) != CLI_OK)
+    blocking_set_timeout(s->db, max_u64(blocking_time_left_ns(s->db), READ_LIMIT_NS));
+    if (session_query(s, "warning: cannot read where the server listens", &t, NODE_LISTENING_SQL) != CLI_OK)
         return server;
     utf8_copy(server.bind_address, sizeof server.bind_address, table_text(t, 0, 0));
     server.skips_networking = table_equals(t, 0, 1, "1");
@@ -86,18 +86,18 @@ static struct listening read_listening(struct blocking *db)
     return server;
 }
 
-bool unreached_is_closed(struct blocking *db, struct problem *ret)
+bool unreached_is_closed(struct session *s, struct problem *ret)
 {
-    const struct listening server = read_listening(db);
+    const struct listening server = read_listening(s);
 
     return describe_closed(&server, ret);
 }
 
-bool unreached_explain(struct blocking *db, const char *endpoint, const struct blocking_error *error,
+bool unreached_explain(struct session *s, const char *endpoint, const struct blocking_error *error,
                        struct problem *ret)
 {
-    const struct listening server = read_listening(db);
-    bool is_same_host = blocking_facts(db)->on_this_host && setup_is_on_this_host(endpoint);
+    const struct listening server = read_listening(s);
+    bool is_same_host = blocking_facts(s->db)->on_this_host && setup_is_on_this_host(endpoint);
 
     return unreached_explain_by(&server, endpoint, is_same_host, error, ret);
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* Explains why enable has not reached a node, by the settings of a server that it has reached. */
-#include "database/blocking/blocking.h"
+#include "cli/session.h"
 #include "util/problem.h"
 
 /* Where a server takes connections. What is unknown is 0 or empty. */
@@ -18,11 +18,11 @@ bool unreached_explain_by(const struct listening *server, const char *endpoint, 
                           const struct blocking_error *error, struct problem *ret);
 
 /*
- * Why no other host can reach the server of @db, such as "has skip_networking". False: its settings show no
- * such cause, or cannot be read.
+ * Why no other host can reach the server of @session, such as "has skip_networking". False: its settings show
+ * no such cause, or cannot be read.
  */
-bool unreached_is_closed(struct blocking *db, struct problem *ret);
+bool unreached_is_closed(struct session *session, struct problem *ret);
 
-/* Like unreached_explain_by(), with the settings of the server of @db. */
-bool unreached_explain(struct blocking *db, const char *endpoint, const struct blocking_error *error,
+/* Like unreached_explain_by(), with the settings of the server of @session. */
+bool unreached_explain(struct session *session, const char *endpoint, const struct blocking_error *error,
                        struct problem *ret);

@@ -10,11 +10,12 @@
 
 #include "cli/check/check.h"
 #include "cli/check/collect.h"
-#include "cli/cli.h"
+#include "cli/config_path.h"
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/local_status.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
 #include "controller/hook/hook.h"
 #include "util/advice.h"
@@ -285,37 +286,39 @@ static void collect_facts(const struct cli_options *o, const struct config *c, c
     facts->unreadable = unreadable_take();
 }
 
-int verb_check(const struct cli_options *o)
+int verb_check(struct session *s)
 {
+    const struct cli_options *o = s->options;
+    struct config *c = s->config;
     static struct check_facts facts;
-    static struct config config;
+
     static struct findings f;
-    static char password[ENDPOINT_PASSWORD_MAX + 1];
+    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
 
     if (o->config_path[0] == '\0') {
-        session_print_no_config("check");
+        config_path_print_missing("check");
         return CHECK_UNKNOWN;
     }
     if (access(o->config_path, R_OK) < 0)
         return output_verb_fail(CHECK_UNKNOWN, "check", "%s: %s", o->config_path, strerror(errno));
-    if (!read_config(o, &config, &f))
-        return print_result(o, config.name[0] ? config.name : o->config_path, &f, false);
-    bool unreadable_password = config.password_file[0] && geteuid() != 0 &&
-                               access(config.password_file, R_OK) < 0 && errno == EACCES;
+    if (!read_config(o, c, &f))
+        return print_result(o, c->name[0] ? c->name : o->config_path, &f, false);
+    bool unreadable_password =
+        c->password_file[0] && geteuid() != 0 && access(c->password_file, R_OK) < 0 && errno == EACCES;
 
     if (unreadable_password) {
-        findings_add(&f, FINDING_SKIP, "config", config.password_file, NULL,
+        findings_add(&f, FINDING_SKIP, "config", c->password_file, NULL,
                      "this user may not read it: run check as the sidecar's user");
-        return print_result(o, config.name, &f, true);
+        return print_result(o, c->name, &f, true);
     }
-    check_files(o, &config, &f);
-    check_floating_ips(&config, &f);
+    check_files(o, c, &f);
+    check_floating_ips(c, &f);
     /* An unusable password file was already reported. The servers' answers are useful even without it. */
     facts.password_unknown =
-        config.password_file[0] && endpoint_password_read(config.password_file, password) != ENDPOINT_OK;
-    collect_facts(o, &config, password, &facts);
+        c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK;
+    collect_facts(o, c, password, &facts);
     explicit_bzero(password, sizeof password);
     check_all(&facts, &f);
     facts_deinit(&facts);
-    return print_result(o, config.name, &f, false);
+    return print_result(o, c->name, &f, false);
 }

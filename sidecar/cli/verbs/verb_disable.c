@@ -8,6 +8,7 @@
 #include "cli/files/files.h"
 #include "cli/inspect/local_status.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/setup/departure.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan.h"
@@ -25,13 +26,14 @@
 #define PLAN_AGAIN (-1) /* a step has found that the state has changed */
 
 struct disable {
+    struct session *session;
     const struct cli_options *options;
-    struct config config;
+    struct config *config;
     struct units units;
     struct service service;
     struct departure_facts facts;
     enum departure departure;
-    struct membership_rows silent_members;
+    struct member_rows silent_members;
     struct lease_version watched_row; /* see membership_watch_free_row() */
     bool self_unelectable;            /* the sidecar said that it cannot lead, before we stopped it */
     bool retire_failed;
@@ -41,7 +43,7 @@ struct disable {
 
 static int read_host(struct disable *d)
 {
-    const struct config *c = &d->config;
+    const struct config *c = d->config;
     char role[ROWS_WORD_MAX + 1];
     const struct local_status status = local_status_running(c);
 
@@ -74,16 +76,16 @@ static int read_host(struct disable *d)
  */
 static int decide(struct disable *d, bool *ret_look_again)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct session *s = d->session;
     struct departure_facts *f = &d->facts;
     int r = read_host(d);
 
     if (r != CLI_OK)
         return r;
-    f->db_answered = f->has_units && !f->units_blocked &&
-                     session_open_current(d->options, &d->config, &db) == CLI_OK &&
-                     session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
-                     membership_read(db, &d->config, &f->lease) == CLI_OK;
+    bool is_connected = f->has_units && !f->units_blocked && session_connect(s, SESSION_CURRENT) == CLI_OK;
+
+    f->db_answered = is_connected && session_require_fresh(s, "The other members count as alive") == CLI_OK &&
+                     membership_read(s, &f->lease) == CLI_OK;
     if (!f->db_answered)
         f->lease = (struct membership){};
     d->self_unelectable =
@@ -91,16 +93,15 @@ static int decide(struct disable *d, bool *ret_look_again)
     f->lease.self_unelectable =
         d->self_unelectable; /* the row of a sidecar that has crashed is out of date */
     if (departure_decide(f) == DEPARTURE_UNDECIDED)
-        f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent_members);
+        f->successors = membership_watch_successors(s, &d->silent_members);
     if (departure_decide(f) == DEPARTURE_UNDECIDED)
-        f->forgotten_holder = d->options->dry_run
-                                  ? LIVENESS_NONE_ALIVE
-                                  : membership_watch_free_row(db, d->options, &d->config, &d->watched_row);
+        f->forgotten_holder =
+            d->options->dry_run ? LIVENESS_NONE_ALIVE : membership_watch_free_row(s, &d->watched_row);
     /*
      * Look again after a failed query. Otherwise one failure could make the last member block its controller.
      */
-    bool read_failed = db && (!f->db_answered || f->successors == LIVENESS_UNKNOWN ||
-                              f->forgotten_holder == LIVENESS_UNKNOWN);
+    bool read_failed = is_connected && (!f->db_answered || f->successors == LIVENESS_UNKNOWN ||
+                                        f->forgotten_holder == LIVENESS_UNKNOWN);
 
     *ret_look_again = read_failed || f->forgotten_holder == LIVENESS_ALIVE;
     d->departure = departure_decide(f);
@@ -121,7 +122,7 @@ static int retire_lease(void *context)
 {
     struct disable *d = context;
     bool retired = false;
-    int r = membership_retire(d->options, &d->config, &retired);
+    int r = membership_retire(d->session, &retired);
 
     if (r != CLI_OK) {
         output_error("the lease may be retired or not, and this host is as it was. Run disable again, or "
@@ -135,10 +136,10 @@ static int retire_lease(void *context)
 static int detach_units(void *context)
 {
     const struct disable *d = context;
-    int r = unit_detach(d->config.run_dir);
+    int r = unit_detach(d->config->run_dir);
 
     if (r < 0)
-        output_error("warning: %s cannot be written: %s. The controller is restarted", d->config.run_dir,
+        output_error("warning: %s cannot be written: %s. The controller is restarted", d->config->run_dir,
                      strerror(-r));
     return CLI_OK;
 }
@@ -163,7 +164,7 @@ static int replan_if_stopped(void *context)
 {
     const struct disable *d = context;
     _cleanup_(units_deinit) struct units now = {};
-    int r = units_read(d->options, d->config.controller_unit, &now);
+    int r = units_read(d->options, d->config->controller_unit, &now);
 
     return r == CLI_OK && units_all_running(&d->units) && !units_all_running(&now) ? PLAN_AGAIN : r;
 }
@@ -174,17 +175,17 @@ static int push_files(void *context)
 {
     const struct disable *d = context;
 
-    if (local_status_running(&d->config).sync.withheld) /* R18.14: only the operator may store these */
+    if (local_status_running(d->config).sync.withheld) /* R18.14: only the operator may store these */
         output_error("a package has changed the files since they were stored. If the next leader should get "
                      "them: {files push}");
-    else if (files_push(&d->config, LEASE_FLUSH_NS, false) == CLI_OK)
+    else if (files_push(d->config, LEASE_FLUSH_NS, false) == CLI_OK)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "nothing was changed: the next leader would lack this host's changes\n"
                        "fix that, or give the changes up in one of two ways\n"
                        "Hand over with the last snapshot: galera-lease step-down --force --lease %s\n"
                        "Let each member use its own files: galera-lease files off --reason TEXT --lease %s",
-                       d->config.name, d->config.name);
+                       d->config->name, d->config->name);
 }
 
 /*
@@ -193,7 +194,7 @@ static int push_files(void *context)
  */
 static void plan_push_if_failing(struct plan *plan, struct disable *d)
 {
-    const struct local_sync sync = local_status_fresh(&d->config).sync;
+    const struct local_sync sync = local_status_fresh(d->config).sync;
 
     d->had_files = d->had_files || (sync.runs && d->facts.leads);
     if (sync.problem.text[0] && sync.unstored && (d->facts.leads || sync.owner)) {
@@ -208,11 +209,11 @@ static void plan_push_if_failing(struct plan *plan, struct disable *d)
  */
 static int verify_files_of_last_member(const struct disable *d)
 {
-    static struct files f;
+    struct files f;
 
-    if (d->config.sync.count == 0)
+    if (d->config->sync.count == 0)
         return CLI_OK;
-    files_init(&f, d->options, &d->config);
+    files_init(&f, d->session);
     int r = files_require_whole(&f);
 
     if (r == CLI_OK && d->facts.db_answered && files_read(&f) == CLI_OK && files_are_on(&f) &&
@@ -220,7 +221,7 @@ static int verify_files_of_last_member(const struct disable *d)
         output_error("warning: another host has stored the newest files, and this host's may be older\n"
                      "list the snapshots: galera-lease files --lease %s\n"
                      "Write one out: galera-lease files export N DIRECTORY --lease %s",
-                     d->config.name, d->config.name);
+                     d->config->name, d->config->name);
     files_deinit(&f);
     return r;
 }
@@ -229,7 +230,7 @@ static int print_unstored_files(const struct disable *d)
 {
     if (!d->had_files || d->options->dry_run || d->departure == DEPARTURE_LAST_MEMBER)
         return CLI_OK;
-    if (!files_flush_was_missed(&d->config))
+    if (!files_flush_was_missed(d->config))
         return session_require_readable_files("this host is disabled, but it is unknown whether its last "
                                               "changes of the synced files are stored");
     return output_fail(
@@ -238,7 +239,7 @@ static int print_unstored_files(const struct disable *d)
         "leader starts without them\n"
         "they are still on this host: copy what is needed to the leader. To see why they were not "
         "stored: galera-lease history --lease %s",
-        d->config.name);
+        d->config->name);
 }
 
 /* ------------------------------------------------------------------ the plans */
@@ -260,32 +261,30 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
     if (lease->retired)
         plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
     else if (d->facts.db_answered)
-        plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
+        plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config->name);
     plan_call_quietly(plan, detach_units, d);
     if (d->facts.leads) /* the floating IPs could expire while the sidecar ends */
-        plan_call_quietly(plan, floating_ip_setup_make_permanent, &d->config);
+        plan_call_quietly(plan, floating_ip_setup_make_permanent, d->config);
     plan_disable_sidecar(plan, d);
     plan_call_quietly(plan, detach_units, d);
-    if (d->config.floating_ip.count > 0)
-        plan_call(plan, floating_ip_setup_make_permanent, &d->config, "keep the floating IPs on this host");
+    if (d->config->floating_ip.count > 0)
+        plan_call(plan, floating_ip_setup_make_permanent, d->config, "keep the floating IPs on this host");
     plan_call_quietly(plan, replan_if_stopped, d);
     units_plan_enable(plan, &d->units);
-    bool reload = service_plan_remove_files(plan, &d->config);
+    bool reload = service_plan_remove_files(plan, d->config);
 
-    if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
+    if (units_plan_remove_drop_ins(plan, d->config, &d->units) || reload)
         plan_systemctl(plan, ARGV("daemon-reload"));
     units_plan_start(plan, &d->units);
-    plan_call_with_path(plan, owned_forget_all, d->config.run_dir);
-    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
+    plan_call_with_path(plan, owned_forget_all, d->config->run_dir);
+    plan_call_with_path(plan, unit_remove_records, d->config->run_dir);
 }
 
 static enum liveness find_successor(struct disable *d)
 {
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-
-    if (session_open_current(d->options, &d->config, &db) != CLI_OK)
+    if (session_connect(d->session, SESSION_CURRENT) != CLI_OK)
         return LIVENESS_UNKNOWN;
-    return membership_watch_successors(db, d->options, &d->config, &d->silent_members);
+    return membership_watch_successors(d->session, &d->silent_members);
 }
 
 /* The removal of our package calls disable, and takes the verbs with it. */
@@ -306,7 +305,7 @@ static const char *advise_start(const struct config *c)
  */
 static int confirm_loss(struct disable *d)
 {
-    const struct config *c = &d->config;
+    const struct config *c = d->config;
 
     if (d->facts.has_units || !d->facts.leads || !d->facts.service_enabled)
         return CLI_OK;
@@ -333,19 +332,19 @@ static void plan_leave_to_others(struct plan *plan, struct disable *d)
     bool blocks = d->departure != DEPARTURE_NOT_UNDER_LEASE;
 
     plan_push_if_failing(plan, d);
-    plan_call_with_path(plan, unit_attach, d->config.run_dir);
+    plan_call_with_path(plan, unit_attach, d->config->run_dir);
     plan_disable_sidecar(plan, d);
-    plan_call_quietly(plan, floating_ip_setup_remove, &d->config);
+    plan_call_quietly(plan, floating_ip_setup_remove, d->config);
     if (blocks && d->facts.service_enabled)
         plan_call_quietly(plan, replan_if_last, d);
-    bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
+    bool reload = service_plan_remove_files(plan, d->config) || d->service.need_daemon_reload;
 
-    if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
+    if ((blocks && units_plan_block(plan, d->config, &d->units)) || reload)
         plan_systemctl(plan, ARGV("daemon-reload"));
     if (!blocks)
         return;
-    units_plan_stop(plan, &d->config, &d->units, d->facts.service_enabled);
-    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
+    units_plan_stop(plan, d->config, &d->units, d->facts.service_enabled);
+    plan_call_with_path(plan, unit_remove_records, d->config->run_dir);
 }
 
 static const char *departure_text(enum departure departure)
@@ -366,7 +365,7 @@ static const char *departure_text(enum departure departure)
 
 static void print_next_step(const struct disable *d)
 {
-    const char *lease = d->config.name;
+    const char *lease = d->config->name;
 
     if (d->departure == DEPARTURE_LAST_MEMBER)
         printf("\nTo use the lease again: galera-lease enable --lease %s\n", lease);
@@ -380,7 +379,7 @@ static void print_next_step(const struct disable *d)
 
 static void print_result(const struct disable *d, bool changed)
 {
-    const char *unit = d->units.set.units[0].id, *lease = d->config.name;
+    const char *unit = d->units.set.units[0].id, *lease = d->config->name;
     char path[PATH_MAX];
 
     if (!changed)
@@ -399,11 +398,11 @@ static void print_result(const struct disable *d, bool changed)
                unit, departure_text(d->departure), units_block_path(&d->units, path));
     else if (changed)
         printf("This host no longer competes for the lease %s%s\n", lease,
-               d->facts.has_units                   ? ""
-               : config_is_address_only(&d->config) ? ", and has given up the floating IP"
-                                                    : ", and its controller is stopped here");
+               d->facts.has_units                  ? ""
+               : config_is_address_only(d->config) ? ", and has given up the floating IP"
+                                                   : ", and its controller is stopped here");
     if (d->departure == DEPARTURE_LAST_MEMBER)
-        floating_ip_setup_print_kept(&d->config);
+        floating_ip_setup_print_kept(d->config);
     /* Give no advice if dpkg has called us: it is removing this program. */
     if (changed && !getenv("DPKG_MAINTSCRIPT_NAME"))
         print_next_step(d);
@@ -437,14 +436,14 @@ static int retire_before_start(void *context)
 {
     const struct disable *d = context;
 
-    return start_as_before_retire(d->options, &d->config);
+    return start_as_before_retire(d->session);
 }
 
 static int leave_and_start_as_before(struct disable *d, json_t *lines)
 {
     _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
-    struct config *c = &d->config;
-    int r = read_host(d) ?: start_as_before_verify(d->options, c, &d->service);
+    struct config *c = d->config;
+    int r = read_host(d) ?: start_as_before_verify(d->session, &d->service);
 
     units_deinit(&d->units);
     d->facts.db_answered = r == CLI_OK;
@@ -470,14 +469,12 @@ static int leave_and_start_as_before(struct disable *d, json_t *lines)
     return CLI_OK;
 }
 
-static int disable(const struct cli_options *o, json_t *lines, const struct config **ret_config)
+static int disable(struct session *s, json_t *lines)
 {
-    static struct disable d;
+    const struct cli_options *o = s->options;
+    struct disable d = {.session = s, .options = o, .config = s->config};
     bool changed = false, led = false;
-
-    *ret_config = &d.config;
-    d = (struct disable){.options = o};
-    int r = service_load_config(o, false, &d.config);
+    int r = service_load_config(s, false);
 
     if (r == CLI_OK && o->start_as_before)
         return leave_and_start_as_before(&d, lines);
@@ -501,20 +498,20 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
         r = CLI_OK;
     }
     if (r == CLI_OK && !o->dry_run)
-        r = require_confirmed_stop(&d.config);
+        r = require_confirmed_stop(d.config);
     if (r == CLI_OK) {
         print_result(&d, changed);
         fflush(stdout);
         if (led && !o->dry_run)
-            warn_of_forced_stop(&d.config);
+            warn_of_forced_stop(d.config);
         r = print_unstored_files(&d);
     }
     units_deinit(&d.units);
-    membership_rows_deinit(&d.silent_members);
+    member_rows_deinit(&d.silent_members);
     return r;
 }
 
-int verb_disable(const struct cli_options *o)
+int verb_disable(struct session *s)
 {
-    return plan_json_run_verb(o, disable);
+    return plan_json_run_verb(s, disable);
 }

@@ -4,9 +4,10 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
 #include "cli/drill/drill_print.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
+#include "database/blocking/blocking_request.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/verb_sql.h"
 #include "database/sql/version.h"
@@ -26,17 +27,16 @@
 #define NOTHING_MOVED     "Nothing was moved"
 
 struct job {
-    struct cli_options options; /* with the time limit of a query */
-    struct config config;
+    struct session *session;
+    const struct config *config;
     struct drill_times times;
-    struct blocking *db; /* NULL: the last connect has failed */
-    struct blocking_error error;
+    char last_error[WORKER_TEXT_MAX + 1];
     uint64_t id;
     struct drill drill;
 
     struct drill_view view; /* borrows the next three */
     struct lease_row row;
-    struct rows_member *members;
+    struct member_rows members;
     struct table *failures;
 
     bool asked; /* we have sent a request, so the database may have it */
@@ -90,65 +90,57 @@ static int read_running_job(struct job *j)
 {
     _cleanup_(table_freep) struct table *timers = NULL;
     struct timer_row timer;
-    int r =
-        config_has_timer(&j->config)
-            ? blocking_query(j->db, false, FORMAT(1024, TIMER_READ_SQL, j->config.name), &timers, &j->error)
-            : BLOCKING_OK;
+    int r = config_has_timer(j->config)
+                ? blocking_read(j->session->db, false, &timers, TIMER_READ_SQL, j->config->name)
+                : BLOCKING_OK;
 
     strcpy(j->view.job, timer_find_running(timers, j->row.version.epoch, &timer) ? timer.job : "");
     return r;
 }
 
-/* Reads all but the row. Returns enum blocking_result, or -errno. */
+/* Reads all but the row. Returns as the functions of database/blocking/ do. */
 static int read_view(struct job *j, uint64_t first_epoch)
 {
     _cleanup_(table_freep) struct table *facts = NULL;
-    const char *lease = j->config.name;
-    char sql[WORKER_SQL_MAX];
+    struct blocking *db = j->session->db;
+    const char *lease = j->config->name;
+    char failures_sql[WORKER_SQL_MAX] = "", facts_sql[WORKER_SQL_MAX] = "";
 
-    free(j->members);
-    j->members = NULL;
+    drill_failures_statement(failures_sql, sizeof failures_sql, lease, first_epoch);
+    drill_facts_statement(facts_sql, sizeof facts_sql, lease, j->id, first_epoch);
     j->failures = table_free(j->failures);
-    int r = blocking_read_members(j->db, false, lease, &j->members, &j->view.count, &j->error);
+    int r = blocking_read_members(db, false, lease, &j->members) ?: read_running_job(j)
+       ?: blocking_read(db, false, &j->failures, "%s", failures_sql)
+ ?: blocking_read(db, false, &facts, "%s", facts_sql);
 
-    if (r == BLOCKING_OK)
-        r = read_running_job(j);
-    if (r == BLOCKING_OK && (r = drill_failures_statement(sql, sizeof sql, lease, first_epoch)) > 0)
-        r = blocking_query(j->db, false, sql, &j->failures, &j->error);
-    if (r == BLOCKING_OK && (r = drill_facts_statement(sql, sizeof sql, lease, j->id, first_epoch)) > 0)
-        r = blocking_query(j->db, false, sql, &facts, &j->error);
     j->view.row = &j->row;
-    j->view.members = j->members;
+    j->view.members = j->members.list;
+    j->view.count = j->members.count;
     j->view.failures = j->failures;
-    return r == BLOCKING_OK && !drill_facts_decode(facts, &j->view.facts) ? BLOCKING_MALFORMED : r;
+    return r == BLOCKING_OK && !drill_facts_decode(facts, &j->view.facts) ? blocking_refuse_answer(db) : r;
 }
 
 static int plan(struct job *j, struct drill *ret)
 {
     static struct sync_summary files;
-    const char *lease = j->config.name;
+    struct session *s = j->session;
+    const char *lease = j->config->name;
 
-    j->db = blocking_close(j->db);
-    int r = session_open(&j->options, &j->config, true, &j->db);
+    int r = session_connect(s, SESSION_WRITES) ?: session_require_fresh(s, NOTHING_MOVED);
 
-    if (r == CLI_OK)
-        r = session_require_fresh(j->db, &j->config, NOTHING_MOVED);
     if (r != CLI_OK)
         return r;
-    blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
-    freshness_watch(j->db, lease, j->times.ttl_ns);
-    sync_summary_read(j->db, lease, &files);
-    r = session_require_reads(j->db, "cannot plan the drill");
-    if (r == CLI_OK)
-        r = session_read_lease(j->db, true, lease, &j->row);
+    blocking_set_timeout(s->db, j->times.ttl_ns + QUERY_LIMIT_NS);
+    freshness_watch(s->db, lease, j->times.ttl_ns);
+    sync_summary_read(s->db, lease, &files);
+    r = session_require_reads(s, "cannot plan the drill") ?: session_read_lease(s, true, &j->row);
     if (r != CLI_OK)
         return r;
-    r = read_view(j, j->row.version.epoch);
-    if (r != BLOCKING_OK)
-        return session_print_error("cannot plan the drill", r, &j->error);
-    r = drill_plan(&j->times, j->options.force_stop, &j->view, &files, ret);
-    if (j->config.track_unit[0] && !j->config.health_url[0])
-        ret->unprobed_units = j->config.track_unit;
+    if (read_view(j, j->row.version.epoch) != BLOCKING_OK)
+        return session_fail(s, "cannot plan the drill");
+    r = drill_plan(&j->times, j->session->options->force_stop, &j->view, &files, ret);
+    if (j->config->track_unit[0] && !j->config->health_url[0])
+        ret->unprobed_units = j->config->track_unit;
     return r == CLI_OK ? r : output_verb_fail(r, "drill", "%s. " NOTHING_MOVED, ret->reason);
 }
 
@@ -176,34 +168,31 @@ static int confirm(struct job *j)
     return CLI_OK;
 }
 
-static void disconnect(struct job *j, const char *what, int result)
+/* Reports the failure. The next statement goes to another endpoint. */
+static void disconnect(struct job *j, const char *what)
 {
-    session_print_error(what, result, &j->error);
-    j->db = blocking_close(j->db);
+    session_abandon(j->session);
+    utf8_copy(j->last_error, sizeof j->last_error, blocking_error(j->session->db)->text);
+    session_fail(j->session, what);
 }
 
-/* Also starts the time limit of the next statements. */
-static bool ensure_connected(struct job *j)
+/* Connects if that is needed, and starts the time limit. After a failure, the next statement fails, too. */
+static struct blocking *resume(struct job *j)
 {
-    if (!j->db && session_reopen(&j->options, &j->config, true, j->error.endpoint, &j->db) != CLI_OK)
-        return false;
-    blocking_set_timeout(j->db, QUERY_LIMIT_NS);
-    return true;
+    session_resume(j->session, j->session->limit_ns, QUERY_LIMIT_NS);
+    return j->session->db;
 }
 
 static const struct drill_view *observe(struct job *j)
 {
     bool found = false;
-
-    if (!ensure_connected(j))
-        return NULL;
-    int r = blocking_read_lease(j->db, false, j->config.name, &j->row, &found, &j->error);
+    int r = blocking_read_lease(resume(j), false, j->config->name, &j->row, &found);
 
     if (r == BLOCKING_OK)
-        r = found ? read_view(j, j->drill.first_epoch) : BLOCKING_MALFORMED;
+        r = found ? read_view(j, j->drill.first_epoch) : blocking_refuse_answer(j->session->db);
     if (r == BLOCKING_OK)
         return &j->view;
-    disconnect(j, "cannot read the lease; the drill tries again", r);
+    disconnect(j, "cannot read the lease; the drill tries again");
     return NULL;
 }
 
@@ -212,30 +201,27 @@ static void ask(struct job *j)
 {
     struct drill_move *move = &j->drill.move;
     const struct drill_host *victim = j->drill.kill.host;
-    const char *sql = victim ? FORMAT(256, DRILL_FORCE_STOP_SQL, j->config.name, victim->name, j->id)
-                             : FORMAT(256, DRILL_SWITCHOVER_SQL, j->config.name, move->to->name, j->id);
+    struct blocking *db = j->session->db;
     uint64_t request;
-    int r = blocking_call(j->db, sql, &request, &j->error);
+    int r = victim
+                ? blocking_call(db, &request, DRILL_FORCE_STOP_SQL, j->config->name, victim->name, j->id)
+                : blocking_call(db, &request, DRILL_SWITCHOVER_SQL, j->config->name, move->to->name, j->id);
 
     j->asked = true;
     if (r == BLOCKING_OK)
         return;
-    utf8_copy(move->error, sizeof move->error, j->error.text);
-    disconnect(j, victim ? "cannot ask for the forced stop" : "cannot ask for the switchover", r);
+    disconnect(j, victim ? "cannot ask for the forced stop" : "cannot ask for the switchover");
+    utf8_copy(move->error, sizeof move->error, j->last_error);
 }
 
 /* R20: tells the members which epochs are the drill's. @pause_s 0: it has ended. */
 static bool record_progress(struct job *j, unsigned pause_s)
 {
     uint64_t epoch = j->drill.start.epoch, recorded = 0;
-
-    if (!ensure_connected(j))
-        return false;
-    int r = blocking_call(j->db, FORMAT(256, DRILL_PROGRESS_SQL, j->config.name, j->id, epoch, pause_s),
-                          &recorded, &j->error);
+    int r = blocking_call(resume(j), &recorded, DRILL_PROGRESS_SQL, j->config->name, j->id, epoch, pause_s);
 
     if (r != BLOCKING_OK)
-        disconnect(j, "cannot record the progress of the drill", r);
+        disconnect(j, "cannot record the progress of the drill");
     if (r != BLOCKING_OK || recorded != 0) {
         j->recorded_epoch = epoch;
         j->recorded_ns = clocks_boot_ns();
@@ -267,18 +253,16 @@ static void record_end(struct job *j)
  */
 static void record_fence(struct job *j, const struct drill_host *h)
 {
-    const char *sql =
-        FORMAT(256, DRILL_RECORD_FENCE_SQL, j->config.name, h->name, h->recovered ? h->stop.hooks : 0);
+
     uint64_t recorded;
 
     if (h->stop.verdict == VERDICT_NONE || h->result == DRILL_UNTESTED)
         return;
-    for (unsigned i = 0; i < LAST_RECORD_TRIES && ensure_connected(j); i++) {
-        int r = blocking_call(j->db, sql, &recorded, &j->error);
-
-        if (r == BLOCKING_OK)
+    for (unsigned i = 0; i < LAST_RECORD_TRIES; i++) {
+        if (blocking_call(resume(j), &recorded, DRILL_RECORD_FENCE_SQL, j->config->name, h->name,
+                          h->recovered ? h->stop.hooks : 0) == BLOCKING_OK)
             return;
-        disconnect(j, "cannot record the result of a forced stop", r);
+        disconnect(j, "cannot record the result of a forced stop");
     }
     output_error("warning: the result of %s is not recorded, so {check} does not know it", h->name);
 }
@@ -292,7 +276,7 @@ static int read_downtime(struct job *j, struct drill_host *h)
     for (const struct drill_outage *o = d->outages; o < d->outages + d->outage_count; o++) {
         if (o->host != h)
             continue;
-        int r = blocking_read_downtime(j->db, j->config.name, &o->ends, QUERY_LIMIT_NS, &ms, &j->error);
+        int r = blocking_read_downtime(resume(j), j->config->name, &o->ends, &ms);
 
         if (r != BLOCKING_OK || ms == 0)
             return r;
@@ -304,12 +288,9 @@ static int read_downtime(struct job *j, struct drill_host *h)
 
 static void read_downtimes(struct job *j)
 {
-    for (size_t i = 0; i < j->drill.count && j->db && ensure_connected(j); i++) {
-        int r = read_downtime(j, &j->drill.hosts[i]);
-
-        if (r != BLOCKING_OK)
-            disconnect(j, "warning: cannot read the downtime", r);
-    }
+    for (size_t i = 0; i < j->drill.count && blocking_is_connected(j->session->db); i++)
+        if (read_downtime(j, &j->drill.hosts[i]) != BLOCKING_OK)
+            disconnect(j, "warning: cannot read the downtime");
 }
 
 static void run(struct job *j)
@@ -339,12 +320,17 @@ static void run(struct job *j)
 static void warn_of_forced_stops(struct job *j)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    const char *sql = FORMAT(512, FORCED_STOPS_SQL, j->config.name, (unsigned long long)j->drill.first_epoch);
+
     char member[LEASE_NAME_MAX + 1], why[ROWS_TEXT_MAX + 1];
 
     fflush(stdout);
-    if (!j->db || !ensure_connected(j) || blocking_query(j->db, false, sql, &t, &j->error) != BLOCKING_OK) {
-        output_error("warning: it is unknown whether a stop needed force: %s", j->error.text);
+    if (!blocking_is_connected(j->session->db) ||
+        blocking_read(resume(j), false, &t, FORCED_STOPS_SQL, j->config->name,
+                      (unsigned long long)j->drill.first_epoch) != BLOCKING_OK) {
+        const struct blocking_error error = blocking_take_error(j->session->db);
+
+        output_error("warning: it is unknown whether a stop needed force: %s",
+                     error.text[0] ? error.text : j->last_error);
         return;
     }
     for (size_t i = 0; i < t->rows; i++) {
@@ -357,12 +343,12 @@ static void warn_of_forced_stops(struct job *j)
 static int plan_and_run(struct job *j)
 {
     struct drill *d = &j->drill;
-    const char *lease = j->config.name;
+    const char *lease = j->config->name;
     int r = plan(j, d);
 
     if (r == CLI_OK && drill_moves(d) + drill_kills(d) > 0) {
         drill_print_plan(d, lease);
-        r = j->options.yes ? CLI_OK : confirm(j);
+        r = j->session->options->yes ? CLI_OK : confirm(j);
     }
     if (r != CLI_OK)
         return r;
@@ -370,29 +356,27 @@ static int plan_and_run(struct job *j)
 
     if (drill_moves(d) + drill_kills(d) > 0)
         run(j);
-    r = j->options.json ? drill_print_json(d, lease, worst_outage_ns) : drill_print_table(d);
+    r = j->session->options->json ? drill_print_json(d, lease, worst_outage_ns) : drill_print_table(d);
     if (j->asked)
         warn_of_forced_stops(j);
     return drill_passed(d) ? r : CLI_FAILED;
 }
 
-int verb_drill(const struct cli_options *o)
+int verb_drill(struct session *s)
 {
-    static struct job job;
-    int r = session_load_config(o, false, &job.config);
+    const struct cli_options *o = s->options;
+    struct job job = {.session = s, .config = s->config};
+    int r = session_load(s, false);
 
     if (r != CLI_OK)
         return r;
     if (getrandom(&job.id, sizeof job.id, 0) != sizeof job.id)
         return output_verb_fail(CLI_FAILED, "drill", "cannot get random bytes: %m");
     job.id |= 1; /* never 0, which marks a request that is not from a drill */
-    job.options = *o;
-    job.options.timeout_ns = o->timeout_given ? min_u64(o->timeout_ns, QUERY_LIMIT_NS) : QUERY_LIMIT_NS;
-    job.times =
-        drill_times(&job.config, session_stop_time_ns(&job.config), o->timeout_given ? o->timeout_ns : 0);
+    s->limit_ns = o->timeout_given ? min_u64(o->timeout_ns, QUERY_LIMIT_NS) : QUERY_LIMIT_NS;
+    job.times = drill_times(s->config, session_stop_time_ns(s), o->timeout_given ? o->timeout_ns : 0);
     r = plan_and_run(&job);
-    blocking_close(job.db);
-    free(job.members);
+    member_rows_deinit(&job.members);
     table_free(job.failures);
     return r;
 }

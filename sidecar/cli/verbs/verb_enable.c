@@ -5,10 +5,11 @@
 
 #include "cli/check/check.h"
 #include "cli/check/collect.h"
-#include "cli/cli.h"
+#include "cli/config_path.h"
 #include "cli/inspect/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_hooks.h"
@@ -62,7 +63,7 @@ static int run_selftest(void *context)
 
     options.timeout_ns = SELFTEST_LIMIT_S * LEASE_NS_PER_S;
     options.json = false;
-    int r = verb_selftest(&options);
+    int r = session_run(verb_selftest, &options);
 
     if (r == CLI_OK || (r == CLI_INCONCLUSIVE && !e->required && !e->failed_before))
         return CLI_OK;
@@ -73,12 +74,12 @@ static int run_selftest(void *context)
 }
 
 /* Call after the steps that write the configuration and the schema. CLI_OK, or CLI_USAGE. */
-static int plan_selftest(struct plan *plan, struct enable_selftest *e, struct blocking *db, bool sidecar_runs)
+static int plan_selftest(struct plan *plan, struct enable_selftest *e, struct session *s, bool sidecar_runs)
 {
-    const struct worker_facts *server = blocking_facts(db);
+    const struct worker_facts *server = blocking_facts(s->db);
     struct selftest_record record;
 
-    e->required = blocking_dialect(db)->needs_proof;
+    e->required = blocking_dialect(s->db)->needs_proof;
     if (e->required && e->options->no_selftest)
         return output_verb_fail(CLI_USAGE, "enable",
                                 "--no-selftest is refused on Percona XtraDB Cluster: no member would lead");
@@ -90,20 +91,22 @@ static int plan_selftest(struct plan *plan, struct enable_selftest *e, struct bl
                e->config->name);
     else if (!server->galera || version_is_tested(server->version) || sidecar_runs || e->options->no_selftest)
         return CLI_OK;
-    selftest_record_read(db, &record);
+    selftest_record_read(s->db, &record);
     e->failed_before = record.decided.verdict == SELFTEST_FAILED;
     if (record.decided.verdict != SELFTEST_PASSED) {
         plan_call(plan, run_selftest, e, "galera-lease selftest");
         plan_set_progress(plan, "testing the cluster");
     }
-    return session_require_reads(db, "cannot read the result of the selftest, so nothing was changed");
+    return session_require_reads(s, "cannot read the result of the selftest, so nothing was changed");
 }
 
 /* ---------------------------------------------------------------- the verb */
 
 struct enable {
-    struct cli_options options;
-    struct config config;
+    struct session *session; /* with the sidecars' login */
+    struct session admin;
+    struct cli_options options; /* for both: choose_config() completes them */
+    struct config *config;
     struct units requested_units; /* by --unit */
     struct units units;           /* by the configuration */
     struct first_host first_host;
@@ -152,7 +155,7 @@ static int choose_config(struct enable *e)
     e->is_first_host = !fsio_exists(o->config_path) && cli_describes_lease(o) &&
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
-    if (r == CLI_OK && !e->is_first_host && session_lease_is_new(o, lease))
+    if (r == CLI_OK && !e->is_first_host && config_path_is_of_new_lease(o, lease))
         return output_fail(
             CLI_USAGE,
             "%s: cannot be read: No such file or directory\n"
@@ -188,20 +191,20 @@ static int verify_running_build(const struct enable *e)
     struct config_changes changes;
     char role[ROWS_WORD_MAX + 1];
 
-    if (!e->reload.changes_quick_ttl || !e->service.running || config_running_compare(&e->config, &changes) ||
-        strcmp(service_read_role(&e->config, role), "follower") == 0)
+    if (!e->reload.changes_quick_ttl || !e->service.running || config_running_compare(e->config, &changes) ||
+        strcmp(service_read_role(e->config, role), "follower") == 0)
         return CLI_OK;
     return output_fail(
         CLI_FAILED,
         "this host's sidecar runs another build, or has read another file. Nothing was changed\n"
         "galera-lease switchover --lease %s, and then repeat this command",
-        e->config.name);
+        e->config->name);
 }
 
 static int read_and_verify_host(struct enable *e)
 {
     const struct cli_options *o = &e->options;
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
     int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
 
     e->service = o->reload && geteuid() != 0 ? service_of_user_reload(c) : service_read(c);
@@ -239,7 +242,7 @@ static int read_and_verify_host(struct enable *e)
 
 static bool retired_here(const struct enable *e)
 {
-    return membership_retired_here(&e->lease, &e->config);
+    return membership_retired_here(&e->lease, e->config);
 }
 
 static int verify_retirement(const struct enable *e)
@@ -253,20 +256,20 @@ static int verify_retirement(const struct enable *e)
         "on that host, first run: galera-lease enable --lease %s\n"
         "If that host is gone, or you have stopped and disabled the controller there, add "
         "--i-stopped-it here",
-        e->config.name, e->lease.retired_by, e->config.name);
+        e->config->name, e->lease.retired_by, e->config->name);
 }
 
 /*
  * Refuses if a sidecar on another host uses this member's name. Our sidecar would notice that and exit (R10),
  * but only after it has stopped a controller that runs here.
  */
-static int verify_duplicate_name(const struct enable *e, struct blocking *db)
+static int verify_duplicate_name(const struct enable *e, struct session *reader)
 {
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
 
     if (e->service.running || !e->lease.exists)
         return CLI_OK;
-    enum liveness duplicate = membership_watch_own_name(db, &e->options, c);
+    enum liveness duplicate = membership_watch_own_name(reader);
 
     if (duplicate == LIVENESS_NONE_ALIVE)
         return CLI_OK;
@@ -289,25 +292,31 @@ static bool will_adopt(const struct enable *e)
 {
     if (enable_hooks_adoption_flags(&e->hooks) != 0)
         return true;
-    if (config_is_address_only(&e->config))
+    if (config_is_address_only(e->config))
         return !e->service.running && !e->lease.stopped && e->floating_ips.taken_over.count > 0;
-    return (!e->service.running || unit_is_detached(e->config.run_dir)) && !e->lease.stopped &&
+    return (!e->service.running || unit_is_detached(e->config->run_dir)) && !e->lease.stopped &&
            units_any_active(&e->units);
-}
-
-static int run_init(void *context)
-{
-    return verb_init_previewed(context);
 }
 
 static bool lacks_offers(const struct enable *e, struct blocking *db)
 {
-    if (e->options.given->timing.quick_ttl_ns == 0 || e->is_first_host || e->config.standalone ||
+    if (e->options.given->timing.quick_ttl_ns == 0 || e->is_first_host || e->config->standalone ||
         !blocking_dialect(db)->has_pulses)
         return false;
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, OFFER_HAS_COLUMN_SQL, e->config.name);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, OFFER_HAS_COLUMN_SQL, e->config->name);
 
-    return !table_equals(t, 0, 0, "1"); /* if that is unknown, init finds out */
+    blocking_take_error(db); /* if that is unknown, init finds out */
+    return !table_equals(t, 0, 0, "1");
+}
+
+/* Checks that the sidecar's account can read the lease. So far, perhaps only the administrator's has. */
+static int require_lease(void *context)
+{
+    const struct enable *e = context;
+    struct lease_row row;
+
+    return session_connect(e->session, SESSION_READS) ?: session_read_lease(e->session, true, &row);
 }
 
 /*
@@ -316,55 +325,40 @@ static bool lacks_offers(const struct enable *e, struct blocking *db)
  */
 static int read_and_verify_lease(struct enable *e, struct plan *plan)
 {
-    _cleanup_(blocking_closep) struct blocking *own_db = NULL;
-    struct lease_row row;
-    int r = e->is_first_host ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own_db);
+    int r = e->is_first_host ? CLI_OK : enable_options_plan_init(plan, &e->admin);
+    bool needs_admin = e->is_first_host || blocking_is_connected(e->admin.db);
+    struct session *s = needs_admin ? &e->admin : e->session;
 
-    if (r == CLI_OK && !e->is_first_host && !own_db)
-        r = session_open_and_read_lease(&e->options, &e->config, false, true, &own_db, &row);
-    struct blocking *db = e->is_first_host ? e->first_host.db : own_db;
-
-    if (r == CLI_OK)
-        r = membership_read(db, &e->config, &e->lease);
+    if (r == CLI_OK && !needs_admin)
+        r = require_lease(e);
+    r = r ?: membership_read(s, &e->lease);
     e->is_alone = r == CLI_OK && !e->lease.held && !e->lease.retired && !e->lease.has_other_members;
-    if (r == CLI_OK)
-        r = enable_config_verify_endpoints(&e->edit, db);
-    if (r == CLI_OK)
-        r = enable_hooks_find_controller(&e->hooks, db);
-    if (r == CLI_OK)
-        r = verify_retirement(e);
-    if (r == CLI_OK)
-        r = verify_duplicate_name(e, db);
-    if (r == CLI_OK)
-        r = floating_ip_setup_verify(&e->floating_ips, db, e->is_first_host || is_changed(e, "floating_ip"));
-    if (r == CLI_OK)
-        r = enable_sync_verify(&e->sync, db, will_adopt(e));
+    r = r ?: enable_config_verify_endpoints(&e->edit, s);
+    r = r ?: enable_hooks_find_controller(&e->hooks, s);
+    r = r ?: verify_retirement(e);
+    r = r ?: verify_duplicate_name(e, s);
+    r = r ?: floating_ip_setup_verify(&e->floating_ips, s, e->is_first_host || is_changed(e, "floating_ip"));
+    r = r ?: enable_sync_verify(&e->sync, s, will_adopt(e));
     /* A plan with changes has init already. */
-    if (r == CLI_OK && lacks_offers(e, db) && !plan_has_changes(plan)) {
-        plan_init_schema(plan, run_init, &e->options);
-        r = verb_init_preview(&e->options, &e->config, NULL);
+    if (r == CLI_OK && lacks_offers(e, s->db) && !plan_has_changes(plan)) {
+        enable_options_plan_schema(plan, &e->admin);
+        r = admin_connect(&e->admin) ?: verb_init_preview(&e->admin);
     }
-    if (r != CLI_OK || e->options.reload)
-        return r;
-    return plan_selftest(plan, &e->selftest, db, e->service.running);
-}
-
-/* Checks that the sidecar's account can read the lease. So far, perhaps only the administrator's has. */
-static int require_lease(void *context)
-{
-    const struct enable *e = context;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct lease_row row;
-
-    return session_open_and_read_lease(&e->options, &e->config, false, true, &db, &row);
+    if (r == CLI_OK && !e->options.reload)
+        r = plan_selftest(plan, &e->selftest, s, e->service.running);
+    r = r ?: session_require_reads(s, "cannot read the lease, so nothing was changed");
+    blocking_disconnect(e->session->db); /* init may follow */
+    if (!e->is_first_host)
+        blocking_disconnect(e->admin.db);
+    return r;
 }
 
 static int adopt_controller(void *context)
 {
     const struct enable *e = context;
 
-    return adopt_and_start(&e->config, e->service.name,
-                           e->units.set.count > 0 ? e->units.set.units[0].id : setup_subject(&e->config),
+    return adopt_and_start(e->config, e->service.name,
+                           e->units.set.count > 0 ? e->units.set.units[0].id : setup_subject(e->config),
                            enable_hooks_adoption_flags(&e->hooks));
 }
 
@@ -372,29 +366,29 @@ static int await_start(void *context)
 {
     const struct enable *e = context;
 
-    return service_await_start(&e->config);
+    return service_await_start(e->config);
 }
 
 static int revive_for_this_member(void *context)
 {
     const struct enable *e = context;
 
-    return membership_revive(&e->options, &e->config, false);
+    return membership_revive(e->session, false);
 }
 
 static int revive_for_all(void *context)
 {
     const struct enable *e = context;
 
-    return membership_revive(&e->options, &e->config, true);
+    return membership_revive(e->session, true);
 }
 
 /* Other members may claim only once this sidecar has adopted the controller, or has confirmed its stop. */
 static int revive_when_controlled(void *context)
 {
     const struct enable *e = context;
-    const struct config *c = &e->config;
-    const struct wait wait = wait_within(c->stop_timeout_ns + c->timing.ttl_ns, POLL_NS);
+    const struct config *c = e->config;
+    const struct wait wait = wait_for(c->stop_timeout_ns + c->timing.ttl_ns, POLL_NS);
     char role[ROWS_WORD_MAX + 1];
 
     do {
@@ -410,7 +404,7 @@ static int revive_when_controlled(void *context)
 
 static void plan_files(struct plan *plan, struct enable *e)
 {
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
 
     enable_sync_plan_files(plan, &e->sync);
     enable_config_plan(plan, &e->edit);
@@ -432,7 +426,7 @@ static void plan_files(struct plan *plan, struct enable *e)
 
 static void plan_attach(struct plan *plan, struct enable *e)
 {
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
 
     if (e->service.running && unit_is_detached(c->run_dir)) { /* a disable did not finish */
         plan_systemctl(plan, ARGV("stop", e->service.name));
@@ -444,7 +438,7 @@ static void plan_attach(struct plan *plan, struct enable *e)
 
 static void plan_start(struct plan *plan, struct enable *e)
 {
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
     bool adopts = will_adopt(e);
 
     e->units.config = c;
@@ -490,7 +484,7 @@ static void plan_host(struct plan *plan, struct enable *e)
 /* What the plan does to the controller, if the operator may not expect it. */
 static void warn_about_side_effects(const struct enable *e)
 {
-    const struct config *c = &e->config;
+    const struct config *c = e->config;
     const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : setup_subject(c);
     bool may_run = units_any_active(&e->units) || e->hooks.state != CONTROLLER_STOPPED;
 
@@ -516,28 +510,30 @@ static void warn_about_side_effects(const struct enable *e)
  * Does another member hold the lease? On a host without a configuration, enable may have failed before it
  * read the lease. Then this reads it through the connection of the setup.
  */
-static bool other_member_holds(const struct enable *e)
+static bool other_member_holds(struct enable *e)
 {
-    static struct config named;
-    struct blocking *db = e->first_host.db;
     struct membership lease;
 
-    if (e->config.name[0] || !db || !blocking_endpoint(db)[0])
-        return membership_other_holds(&e->lease, &e->config);
-    strcpy(named.name, e->first_host.name);
-    return membership_read(db, &named, &lease) == CLI_OK && lease.held;
+    if (e->config->name[0] || !blocking_is_connected(e->admin.db))
+        return membership_other_holds(&e->lease, e->config);
+    blocking_take_error(e->admin.db); /* enable has failed already */
+    strcpy(e->config->name, e->first_host.name);
+    bool is_held = membership_read(&e->admin, &lease) == CLI_OK && lease.held;
+
+    e->config->name[0] = '\0';
+    return is_held;
 }
 
 /* @units: as they were before the plan. */
-static void warn_about_two_controllers(const struct enable *e, const struct units *units)
+static void warn_about_two_controllers(struct enable *e, const struct units *units)
 {
     _cleanup_(units_deinit) struct units now = {};
     char role[ROWS_WORD_MAX + 1];
 
     enable_hooks_warn_about_two(&e->hooks);
     if (!units_any_active(units) || retired_here(e) ||
-        (e->config.name[0] &&
-         (service_read_role(&e->config, role)[0] || status_file_is_unreadable(&e->config))) ||
+        (e->config->name[0] &&
+         (service_read_role(e->config, role)[0] || status_file_is_unreadable(e->config))) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
     bool other_holds = other_member_holds(e);
@@ -617,10 +613,10 @@ static void warn_about_database(const struct config *c)
 static void print_result(const struct enable *e, bool changed)
 {
     bool new_paths = e->sync.seeds && (e->options.given->sync.count > 0 || !e->sync.was_seeded);
-    const struct enable_result result = {.config = &e->config,
+    const struct enable_result result = {.config = e->config,
                                          .lease = &e->lease,
                                          .key_file =
-                                             new_paths || (e->is_first_host && e->config.sync.count > 0)
+                                             new_paths || (e->is_first_host && e->config->sync.count > 0)
                                                  ? e->sync.files.settings.key_file
                                                  : NULL,
                                          .added = e->edit.added,
@@ -628,12 +624,12 @@ static void print_result(const struct enable *e, bool changed)
                                          .started_sidecar = !e->service.running};
 
     if (!(e->is_first_host && e->options.dry_run))
-        warn_about_database(&e->config);
+        warn_about_database(e->config);
     else /* the sidecar's account does not exist yet */
-        print_quick_ttl(&(struct check_facts){.config = &e->config});
-    enable_hooks_warn_about_rivals(&e->config);
+        print_quick_ttl(&(struct check_facts){.config = e->config});
+    enable_hooks_warn_about_rivals(e->config);
     if (!changed)
-        enable_result_print_unchanged(&e->config);
+        enable_result_print_unchanged(e->config);
     enable_sync_print_note(&e->sync);
     enable_reload_print_note(&e->reload, e->edit.added);
     if (changed && !e->options.dry_run)
@@ -645,10 +641,10 @@ static int plan_and_run(struct enable *e, json_t *lines)
     _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
     const struct cli_options *o = &e->options;
     int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
-                             : service_load_config(o, true, &e->config);
+                             : service_load_config(e->session, true);
 
     if (r == CLI_OK && !o->reload)
-        r = admin_refuse_short_password(&e->config);
+        r = admin_refuse_short_password(e->config);
     if (r == CLI_OK)
         r = read_and_verify_host(e);
     if (r == CLI_OK)
@@ -660,7 +656,7 @@ static int plan_and_run(struct enable *e, json_t *lines)
     plan_host(&plan, e);
     if (!plan.refused && !unreadable_any()) {
         warn_about_side_effects(e);
-        if (enable_hooks_confirm_stop(&e->hooks, e->first_host.db) != CLI_OK)
+        if (enable_hooks_confirm_stop(&e->hooks, e->admin.db) != CLI_OK)
             return CLI_FAILED;
     }
     e->is_alone = false; /* another host may be enabled while the plan runs */
@@ -675,35 +671,41 @@ static int prepare_reload(void *context)
     return plan_and_run(context, NULL);
 }
 
-static int enable(const struct cli_options *given, json_t *lines, const struct config **ret_config)
+static int enable(struct session *s, json_t *lines)
 {
-    static struct enable e;
+    const struct cli_options *given = s->options;
+    struct config *c = s->config;
 
-    *ret_config = &e.config;
     if (service_require_root(given) != CLI_OK)
         return CLI_FAILED;
-    e = (struct enable){
+    struct enable e = {
+        .session = s,
         .options = *given,
-        .first_host = {.options = &e.options, .config = &e.config},
-        .edit = {.options = &e.options, .config = &e.config},
-        .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
-        .hooks = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service},
-        .selftest = {.options = &e.options, .config = &e.config},
-        .reload = {.config = &e.config, .service = &e.service},
-        .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
+        .config = c,
+        .first_host = {.admin = &e.admin},
+        .edit = {.options = &e.options, .config = c},
+        .floating_ips = {.config = c, .lease = &e.lease, .service = &e.service},
+        .hooks = {.session = s, .options = &e.options, .config = c, .lease = &e.lease, .service = &e.service},
+        .selftest = {.options = &e.options, .config = c},
+        .reload = {.config = c, .service = &e.service},
+        .sync = {.options = &e.options, .config = c, .lease = &e.lease, .service = &e.service}};
+
+    s->options = &e.options;
+    e.admin = session_beside(s);
     int r = given->reload ? enable_reload_serve(given, &e.reload, prepare_reload, &e) : choose_config(&e);
 
     if (r == CLI_OK && !given->reload && (r = plan_and_run(&e, lines)) != CLI_OK)
         warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
-    blocking_close(e.first_host.db);
     free(e.edit.text);
     enable_sync_deinit(&e.sync);
+    session_end(&e.admin);
     units_deinit(&e.requested_units);
     units_deinit(&e.units);
+    s->options = given;
     return r;
 }
 
-int verb_enable(const struct cli_options *o)
+int verb_enable(struct session *s)
 {
-    return plan_json_run_verb(o, enable);
+    return plan_json_run_verb(s, enable);
 }

@@ -2,11 +2,14 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "cli/database_error.h"
 #include "cli/files/job.h"
 #include "cli/inspect/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
+#include "database/blocking/blocking_request.h"
 #include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -103,7 +106,7 @@ static int push(struct files_job *job)
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = session_query(f->store.db, "cannot read the files", &t, SYNC_OWNER_SQL, c->name);
+        r = session_query(&f->session, "cannot read the files", &t, SYNC_OWNER_SQL, c->name);
     if (r != CLI_OK)
         return r;
     if (t->rows == 0)
@@ -149,7 +152,7 @@ static int verify_seed(struct files *f, struct membership *ret_lease, bool sidec
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = membership_read(f->store.db, c, ret_lease);
+        r = membership_read(&f->session, ret_lease);
     if (r != CLI_OK)
         return r;
     if (membership_other_holds(ret_lease, c))
@@ -168,7 +171,7 @@ static int verify_seed(struct files *f, struct membership *ret_lease, bool sidec
     }
     r = files_require_whole(f);
     if (r == CLI_OK)
-        r = files_verify_overlaps(c, f->store.db);
+        r = files_verify_overlaps(&f->session);
     if (r == CLI_OK)
         r = files_print_problem(files_scan(f, false, DISK_ANY_MOUNT, &scan, &problem), &problem, UNCHANGED);
     if (r == CLI_OK)
@@ -238,45 +241,44 @@ static int seed(struct files_job *job)
  * Refuses `files off` if the lease never had stored files, and this host lacks the option sync. With that
  * option, `files off` is useful even before the first seed: it lets the member lead.
  */
-static int require_sync(const struct files *f, struct blocking *db)
+static int require_sync(struct session *s)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (f->config->sync.count > 0)
+    if (s->config->sync.count > 0)
         return CLI_OK;
-    int r = session_query(db, "cannot read the files", &t, SYNC_EVER_SYNCED_SQL, f->config->name);
+    int r = session_query(s, "cannot read the files", &t, SYNC_EVER_SYNCED_SQL, s->config->name);
 
     if (r != CLI_OK || t->rows > 0)
         return r;
     return output_fail(CLI_NO_LEADER,
                        "the lease %s has no stored files, and this host has no option sync. " UNCHANGED,
-                       f->config->name);
+                       s->config->name);
 }
 
 static int turn_off(struct files_job *job)
 {
     const struct cli_options *o = job->files.options;
     const struct config *c = job->files.config;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {};
+    _cleanup_(session_end) struct session s = session_beside(job->files.session.parent);
     uint64_t changed = 0;
 
     if (!o->reason || !o->reason[0])
         return output_verb_fail(CLI_USAGE, "files",
                                 "give --reason TEXT: each member then leads with its own files, however old");
     struct lease_row row;
-    int r = session_open_and_read_lease(o, c, true, true, &db, &row);
+    int r = session_connect(&s, SESSION_WRITES) ?: session_read_lease(&s, true, &row) ?: require_sync(&s);
 
-    if (r == CLI_OK)
-        r = require_sync(&job->files, db);
     if (r != CLI_OK)
         return r;
-    r = blocking_call_on_lease(db, "files_off", c->name, o->reason, &changed, &error);
+    r = blocking_call_on_lease(s.db, "files_off", c->name, o->reason, &changed);
+    const struct blocking_error error = blocking_take_error(s.db);
+
     if (r != BLOCKING_OK && error.outcome == LEASE_RESULT_UNKNOWN)
         return output_fail(CLI_TIMEOUT, "%s: %s: it is unknown whether that took effect: repeat it",
                            error.endpoint, error.text);
     if (r != BLOCKING_OK)
-        return session_print_error("nothing was changed", r, &error);
+        return database_error_print("nothing was changed", &error);
     if (o->json)
         return output_json(stdout, json_pack("{s:s, s:b}", "lease", c->name, "changed", changed != 0));
     printf(advise("file sync %s: each member leads with its own files. The snapshots stay. {files seed} "
@@ -359,22 +361,17 @@ static int parse_action(const struct cli_options *o, struct files_job *job, cons
     return parse_operands(*ret, words, count, job);
 }
 
-int verb_files(const struct cli_options *o)
+int verb_files(struct session *s)
 {
-    static struct config config;
-    static struct files_job job;
+    struct files_job job = {};
     const struct files_action *action = NULL;
+    int r = parse_action(s->options, &job, &action) ?: session_load(s, false);
 
-    job = (struct files_job){};
-    int r = parse_action(o, &job, &action);
-
-    if (r == CLI_OK)
-        r = session_load_config(o, false, &config);
     if (r != CLI_OK)
         return r;
     if (action->run == files_diff)
         terminal_pass_stdout();
-    files_init(&job.files, o, &config);
+    files_init(&job.files, s);
     r = files_paths_parse(&job) ?: action->run(&job);
     files_deinit(&job.files);
     return r;

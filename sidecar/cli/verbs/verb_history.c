@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
 #include "cli/lease_rows.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
 #include "database/facts/reason.h"
 #include "database/link/answer.h"
@@ -67,16 +67,18 @@ static int print_handovers_json(const struct table *t, size_t rows)
 }
 
 /* CLI_OK, or an exit code after a line on stderr. */
-static int print_handovers(const struct cli_options *o, struct blocking *db, const char *lease)
+static int print_handovers(struct session *s)
 {
+    const struct cli_options *o = s->options;
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {};
+
     int limit = o->since_ns ? SINCE_ROWS : DEFAULT_ROWS;
     const char *since = o->since_ns ? FORMAT(128, HANDOVERS_SINCE_SQL, o->since_ns / LEASE_NS_PER_S) : "";
-    int r = blocking_query(db, false, FORMAT(1024, HANDOVERS_SQL, lease, since, limit + 1), &t, &error);
+    int r = session_query(s, "cannot read the changes of leader", &t, HANDOVERS_SQL, s->config->name, since,
+                          limit + 1);
 
-    if (r != BLOCKING_OK)
-        return session_print_error("cannot read the changes of leader", r, &error);
+    if (r != CLI_OK)
+        return r;
     size_t rows = min_u64(t->rows, (size_t)limit);
 
     if (o->json)
@@ -105,21 +107,22 @@ static const struct {
 };
 
 /* Reads one extra row, to learn whether older events exist. */
-static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
+static int read_history(struct session *s, uint64_t since_ns, struct table **ret)
 {
+    const char *lease = s->config->name;
     _cleanup_(table_freep) struct table *t = NULL;
     char oldest[32], condition[64] = "";
     /*
      * Find the time of the oldest event that we can show, so that the view reads no older ones. Without a
      * row, all events fit.
      */
-    int r = session_query(db, "cannot read the history", &t, NTH_EVENT_TIME_SQL, lease, SHOWN_ROWS_MAX);
+    int r = session_query(s, "cannot read the history", &t, NTH_EVENT_TIME_SQL, lease, SHOWN_ROWS_MAX);
 
     if (r != CLI_OK)
         return r;
     if (utf8_copy(oldest, sizeof oldest, table_text(t, 0, 0)) > 0)
         snprintf(condition, sizeof condition, HISTORY_FROM_SQL, oldest);
-    return session_query(db, "cannot read the history", ret, HISTORY_SQL, lease, since_ns / LEASE_NS_PER_S,
+    return session_query(s, "cannot read the history", ret, HISTORY_SQL, lease, since_ns / LEASE_NS_PER_S,
                          condition, SHOWN_ROWS_MAX + 1);
 }
 
@@ -270,32 +273,31 @@ static int print_json(const struct table *t)
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
-static int read_current_rows(const struct cli_options *o, const struct config *c, struct lease_rows *s)
+static int read_current_rows(struct session *s, struct lease_rows *rows)
 {
-    uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
-    struct cli_options options = *o;
-    struct blocking_error error;
+    uint64_t end_ns = clocks_boot_ns() + s->limit_ns;
     bool found;
-    int r = lease_rows_read(o, c, s);
-    uint64_t now_ns = clocks_boot_ns();
+    int r = lease_rows_read(s, rows);
 
-    if (r != CLI_OK || s->freshness.stale_ms > 0 || now_ns >= end_ns)
+    s->limit_ns = clocks_until_ns(end_ns) / 2;
+    if (r != CLI_OK || rows->freshness.stale_ms > 0 || s->limit_ns == 0)
         return r;
-    options.timeout_ns = (end_ns - now_ns) / 2;
-    blocking_set_timeout(s->db, options.timeout_ns);
-    if (blocking_read_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
-        blocking_set_timeout(s->db, options.timeout_ns);
+    blocking_set_timeout(s->db, s->limit_ns);
+    if (blocking_read_lease(s->db, true, s->config->name, &rows->row, &found) == BLOCKING_OK) {
+        blocking_set_timeout(s->db, s->limit_ns);
         return CLI_OK;
     }
+    const struct blocking_error error = blocking_take_error(s->db);
+
     output_error("%s did not catch up in time: %s", error.endpoint, error.text);
-    lease_rows_deinit(s);
-    return lease_rows_read(&options, c, s);
+    return lease_rows_read(s, rows);
 }
 
-static int print_events(const struct cli_options *o, struct blocking *db, const char *lease)
+static int print_events(struct session *s)
 {
+    const struct cli_options *o = s->options;
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = read_history(db, lease, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &t);
+    int r = read_history(s, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &t);
 
     if (r != CLI_OK || !t)
         return r != CLI_OK ? r : CLI_FAILED;
@@ -311,17 +313,14 @@ static int print_events(const struct cli_options *o, struct blocking *db, const 
     return CLI_OK;
 }
 
-int verb_history(const struct cli_options *o)
+int verb_history(struct session *s)
 {
-    static struct config config;
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     char text[FRESHNESS_TEXT_SIZE];
-    int r = session_load_config(o, false, &config);
+    int r = session_load(s, false) ?: read_current_rows(s, &rows);
 
     if (r == CLI_OK)
-        r = read_current_rows(o, &config, &rows);
-    if (r == CLI_OK)
-        r = o->handovers ? print_handovers(o, rows.db, config.name) : print_events(o, rows.db, config.name);
+        r = s->options->handovers ? print_handovers(s) : print_events(s);
     if (r == CLI_OK && rows.freshness.stale_ms > 0)
         output_error("%s. Newer events appear when writes arrive again",
                      freshness_describe(&rows.freshness, &rows.row, text, sizeof text));

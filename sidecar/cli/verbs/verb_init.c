@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "cli/arguments.h"
-#include "cli/cli.h"
+#include "cli/config_path.h"
+#include "cli/session.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/dba.h"
 #include "cli/setup/other_nodes.h"
 #include "cli/setup/raise_epoch.h"
 #include "cli/setup/replica_stop.h"
+#include "cli/sidecar_login.h"
 #include "database/blocking/cluster.h"
 #include "database/link/remedy.h"
 #include "database/schema/login.h"
@@ -34,20 +36,14 @@ static size_t count_sockets(const struct config *c)
 }
 
 /* Finds the host pattern of the sidecars' account: logs in with that account, and asks the server. */
-static bool find_tcp_host_by_login(const struct config *c, const char *password, char ret[LOGIN_HOST_SIZE])
+static bool find_tcp_host_by_login(const struct config *c, char ret[LOGIN_HOST_SIZE])
 {
     for (size_t i = 0; i < c->endpoint_count; i++) {
-        _cleanup_(blocking_closep) struct blocking *db = NULL;
         struct blocking_error error;
-        struct blocking_config k;
+        _cleanup_(blocking_closep) struct blocking *db =
+            sidecar_login_try(c, c->endpoints[i], LOGIN_LIMIT_NS, &error);
 
-        config_get_connection(c, c->endpoints[i], &k);
-        k.password = password;
-        k.limit_ns = LOGIN_LIMIT_NS;
-        k.require_lease_support = false;
-        k.lease = k.run_dir = NULL; /* a refused login must not make the sidecar back off */
-        if (blocking_open(&k, &db, &error) == BLOCKING_OK && login_read_own_host(db, ret) &&
-            strcmp(ret, "localhost") != 0)
+        if (db && login_read_own_host(db, ret) && strcmp(ret, "localhost") != 0)
             return true;
     }
     return false;
@@ -61,20 +57,21 @@ struct account_hosts {
 
 static const struct account_hosts no_accounts = {.tcp = "%"};
 
-static int find_account_hosts(const struct cli_options *o, const struct config *c, struct blocking *db,
-                              const char *password, bool warn, struct account_hosts *ret)
+static int find_account_hosts(struct session *s, const char *password, bool warn, struct account_hosts *ret)
 {
-    bool known = login_read_tcp_host(db, c->user, ret->tcp);
-    bool first_init = blocking_facts(db)->schema == WORKER_SCHEMA_NONE;
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
+    bool known = login_read_tcp_host(s->db, c->user, ret->tcp);
+    bool first_init = blocking_facts(s->db)->schema == WORKER_SCHEMA_NONE;
 
     ret->has_local = known && password && rows_name_ok(c->user) &&
-                     login_compare_account(db, c->user, "localhost", password) != LOGIN_NONE;
-    int r = session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
+                     login_compare_account(s->db, c->user, "localhost", password) != LOGIN_NONE;
+    int r = session_require_reads(s, "cannot read the sidecars' accounts, so nothing was changed");
 
     if (r != CLI_OK || known)
         return r;
     if (!first_init && !o->account_host && password && count_sockets(c) < c->endpoint_count &&
-        !find_tcp_host_by_login(c, password, ret->tcp))
+        !find_tcp_host_by_login(c, ret->tcp))
         return output_fail(
             CLI_FAILED,
             "it is unknown from which hosts %s may log in: this administrator may not read the database "
@@ -89,10 +86,11 @@ static int find_account_hosts(const struct cli_options *o, const struct config *
     return CLI_OK;
 }
 
-static int verify_socket_login(const struct config *c, struct blocking *db)
+static int verify_socket_login(struct session *s)
 {
-    bool hidden = count_sockets(c) > 0 && login_is_hidden_on_socket(db, c->user);
-    int r = session_require_reads(db, "all is installed, but it is unknown whether the sidecars can log in");
+    const struct config *c = s->config;
+    bool hidden = count_sockets(c) > 0 && login_is_hidden_on_socket(s->db, c->user);
+    int r = session_require_reads(s, "all is installed, but it is unknown whether the sidecars can log in");
 
     if (r != CLI_OK || !hidden)
         return r;
@@ -357,9 +355,10 @@ static int explain_result(const struct cli_options *o, const struct schema_plan 
     }
 }
 
-static int apply_schema(const struct cli_options *o, const struct config *c, struct schema_plan *plan,
-                        struct blocking *db, bool with_other_nodes)
+static int apply_schema(struct session *s, struct schema_plan *plan, bool with_other_nodes)
 {
+    const struct cli_options *o = s->options;
+    struct blocking *db = s->db;
     json_auto_t *repairs = o->json ? json_array() : NULL;
     char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE],
         step[SCHEMA_STEP_SIZE] = "", note[NOTE_SIZE] = "";
@@ -378,25 +377,27 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
             old_cluster, new_cluster);
-    r = raise_epoch_after_restore(db, c, o->restored);
+    r = raise_epoch_after_restore(s, o->restored);
     if (r == CLI_OK)
-        r = verify_socket_login(c, db);
+        r = verify_socket_login(s);
     if (r == CLI_OK && with_other_nodes)
-        r = other_nodes_verify(c, plan->sidecar.password, db, note, sizeof note);
+        r = other_nodes_verify(s, plan->sidecar.password, note, sizeof note);
     if (r == CLI_OK)
         fputs(note, o->json ? stderr : stdout);
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 
-static int print_sql(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+static int print_sql(const struct session *s, struct schema_plan *plan)
 {
-    const char *name = o->dialect ?: dialect_of(c->experimental_pxc ? SERVER_PXC : SERVER_MARIADB)->name;
+    const struct cli_options *o = s->options;
+    const char *name =
+        o->dialect ?: dialect_of(s->config->experimental_pxc ? SERVER_PXC : SERVER_MARIADB)->name;
     const struct blocking_error error = {};
 
     for (enum server server = 0; server < SERVER_KINDS; server++) {
         if (strcmp(name, dialect_of(server)->name) != 0)
             continue;
-        dba_narrow_script(o, c, plan);
+        dba_narrow_script(s, plan);
         int r = schema_print(plan, server, true, stdout);
 
         return r == 0 ? CLI_OK
@@ -422,21 +423,22 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
 }
 
 /* For the configuration that enable will write. That may have both a socket and TCP endpoints. */
-static int print_sql_for_new_lease(const struct cli_options *o, const char *name)
+static int print_sql_for_new_lease(struct session *s, const char *name)
 {
-    static struct config config;
+    const struct cli_options *o = s->options;
+    struct config *c = s->config;
 
-    snprintf(config.name, sizeof config.name, "%s", name);
-    strcpy(config.user, SETUP_USER);
-    strcpy(config.endpoints[0], "unix:");
-    config.endpoint_count = 2;
-    config.timing.ttl_ns = SETUP_DEFAULT_TTL_S * LEASE_NS_PER_S;
-    struct schema_plan plan = make_plan(o, &config);
+    snprintf(c->name, sizeof c->name, "%s", name);
+    strcpy(c->user, SETUP_USER);
+    strcpy(c->endpoints[0], "unix:");
+    c->endpoint_count = 2;
+    c->timing.ttl_ns = SETUP_DEFAULT_TTL_S * LEASE_NS_PER_S;
+    struct schema_plan plan = make_plan(o, c);
 
     plan.sidecar.password = UNKNOWN_PASSWORD;
     plan.proof = SCHEMA_PROOF_IF_OWN_CERTIFICATE;
-    set_account_hosts(o, &config, &no_accounts, &plan);
-    int r = print_sql(o, &config, &plan);
+    set_account_hosts(o, c, &no_accounts, &plan);
+    int r = print_sql(s, &plan);
 
     fflush(stdout);
     if (r != CLI_OK)
@@ -460,35 +462,32 @@ static int print_sql_for_new_lease(const struct cli_options *o, const char *name
     return r;
 }
 
-static int preview(const struct cli_options *o, const struct config *c, const struct schema_plan *plan,
-                   struct blocking *db)
+static int preview(struct session *s, const struct schema_plan *plan)
 {
     bool writes_routines = false;
     struct blocking_error error = {};
     char step[SCHEMA_STEP_SIZE];
-    int r = raise_epoch_require_ended_load(db, o->restored);
+    int r = raise_epoch_require_ended_load(s, s->options->restored);
 
     if (r != CLI_OK)
         return r;
-    r = schema_preview(db, plan, &writes_routines, step, &error);
+    r = schema_preview(s->db, plan, &writes_routines, step, &error);
 
     if (r != SCHEMA_OK)
-        return explain_result(o, plan, db, r, step, &error);
-    return writes_routines ? replica_stop_at_sign(o, c, db) : CLI_OK;
+        return explain_result(s->options, plan, s->db, r, step, &error);
+    return writes_routines ? replica_stop_at_sign(s) : CLI_OK;
 }
 
-int verb_init_preview(const struct cli_options *o, const struct config *c, struct blocking *db)
+int verb_init_preview(struct session *s)
 {
-    static char password[ENDPOINT_PASSWORD_MAX + 1];
-    _cleanup_(blocking_closep) struct blocking *own_db = NULL;
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
+    char *password = s->password;
     struct schema_plan plan = make_plan(o, c);
     struct account_hosts hosts;
-    int r = db ? CLI_OK : admin_open(o, c, &own_db);
 
-    if (r != CLI_OK)
-        return r;
     plan.keeps_revision = true;
-    db = db ?: own_db;
+
     /* The password is unknown if enable has yet to write its file, or a dry run's user may not read it. */
     bool known = c->password_file[0] && endpoint_password_read(c->password_file, password) == ENDPOINT_OK;
 
@@ -496,62 +495,62 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
         plan.sidecar.password = known ? password : UNKNOWN_PASSWORD;
         plan.change_logins |= !known;
     }
-    r = find_account_hosts(o, c, db, known ? password : NULL, false, &hosts);
+    int r = find_account_hosts(s, known ? password : NULL, false, &hosts);
+
     if (r != CLI_OK)
         return r;
     set_account_hosts(o, c, &hosts, &plan);
-    return preview(o, c, &plan, db);
+    return preview(s, &plan);
 }
 
-static int run(const struct cli_options *o, bool previewed)
+static int run(struct session *s, bool previewed)
 {
-    static struct config config;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    int r = session_load_config(o, false, &config);
+    const struct cli_options *o = s->options;
+    const struct config *c = s->config;
+    int r = session_load(s, false);
 
     if (r != CLI_OK)
         return r;
-    struct schema_plan plan = make_plan(o, &config);
+    struct schema_plan plan = make_plan(o, c);
 
     /* Neither enable nor a repair may have to wait until the site is ready for the migration. */
     plan.keeps_revision =
         previewed || (!o->restored && !o->confine && (o->accept_cluster || o->change_password));
-    if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
+    if (session_read_password(s, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
-    if (o->change_password && admin_refuse_short_password(&config) != CLI_OK)
+    if (o->change_password && admin_refuse_short_password(c) != CLI_OK)
         return CLI_USAGE;
     if (o->account_host && !plan.sidecar.password)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--account-host: there is no password_file: the account belongs to an OS "
                                 "user and works on unix sockets only");
     if (o->print_sql) {
-        set_account_hosts(o, &config, &no_accounts, &plan);
-        return print_sql(o, &config, &plan);
+        set_account_hosts(o, c, &no_accounts, &plan);
+        return print_sql(s, &plan);
     }
-    r = admin_open(o, &config, &db);
-    if (r == CLI_OK)
-        r = verify_server(&config, db);
+    r = admin_connect(s) ?: verify_server(c, s->db);
     if (r != CLI_OK)
         return r;
     struct account_hosts hosts;
 
-    r = find_account_hosts(o, &config, db, plan.sidecar.password, true, &hosts);
+    r = find_account_hosts(s, plan.sidecar.password, true, &hosts);
     if (r != CLI_OK)
         return r;
-    set_account_hosts(o, &config, &hosts, &plan);
-    r = previewed ? CLI_OK : preview(o, &config, &plan, db);
+    set_account_hosts(o, c, &hosts, &plan);
+    r = previewed ? CLI_OK : preview(s, &plan);
     if (r == CLI_OK)
-        r = raise_epoch_prepare(db, &config, o->restored);
-    return r == CLI_OK ? apply_schema(o, &config, &plan, db, !previewed) : r;
+        r = raise_epoch_prepare(s, o->restored);
+    return r == CLI_OK ? apply_schema(s, &plan, !previewed) : r;
 }
 
-int verb_init_previewed(const struct cli_options *o)
+int verb_init_previewed(struct session *s)
 {
-    return run(o, true);
+    return run(s, true);
 }
 
-int verb_init(const struct cli_options *o)
+int verb_init(struct session *s)
 {
+    const struct cli_options *o = s->options;
     char name[CONFIG_PATH_MAX];
 
     if (o->dialect && !o->print_sql)
@@ -571,9 +570,10 @@ int verb_init(const struct cli_options *o)
                                 "--lease-table: \"%s\" is not plain, the only layout that this version has",
                                 o->lease_table);
     if (o->print_sql && !o->config_path[0]) {
-        session_print_no_config(NULL);
+        config_path_print_missing(NULL);
         problem_print_remedy(stderr, "for a new lease, just name it: --lease app for app.service");
         return CLI_USAGE;
     }
-    return o->print_sql && session_lease_is_new(o, name) ? print_sql_for_new_lease(o, name) : run(o, false);
+    return o->print_sql && config_path_is_of_new_lease(o, name) ? print_sql_for_new_lease(s, name)
+                                                                : run(s, false);
 }

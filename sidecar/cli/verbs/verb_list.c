@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "cli/cli.h"
 #include "cli/lease_rows.h"
+#include "cli/session.h"
 #include "cli/terminal.h"
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
@@ -11,22 +11,23 @@
 #include "util/wait.h"
 
 /* Reads the database once and prints the list. */
-static int print_list(const struct cli_options *o, const struct config *config)
+static int print_list(struct session *s)
 {
+    const struct cli_options *o = s->options;
     static struct lease_rows_report report;
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
     _cleanup_(table_freep) struct table *alarms = NULL;
-    int r = lease_rows_read(o, config, &rows);
+    int r = lease_rows_read(s, &rows);
 
     if (r == CLI_OK)
-        r = session_query(rows.db, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, config->name,
+        r = session_query(s, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, s->config->name,
                           LISTING_ALARMS_MAX + 1);
     if (r == CLI_OK)
-        r = lease_rows_make_report(&rows, config, &report);
+        r = lease_rows_make_report(s, &rows, &report);
     if (r != CLI_OK)
         return r;
 
-    struct listing listing = lease_rows_listing(&rows, config);
+    struct listing listing = lease_rows_listing(&rows, s->config);
     bool leader_unknown = listing_leader_unknown(&listing);
     int code = listing_has_leader(&listing) ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
@@ -52,14 +53,16 @@ static void print_header(const struct config *config)
 }
 
 /* Reconnects for each update. So it moves on from a lost endpoint, and retries after a failure. */
-static int watch_list(const struct cli_options *o, const struct config *config)
+static int watch_list(struct session *s)
 {
+    const struct cli_options *o = s->options;
     uint64_t interval_ns = o->interval_ns ? o->interval_ns : LEASE_NS_PER_S;
 
     for (;;) {
         if (!o->json)
-            print_header(config);
-        print_list(o, config);
+            print_header(s->config);
+        print_list(s);
+        blocking_disconnect(s->db);
         if (!o->json && !terminal_is_stdout())
             putchar('\n');
         if (fflush(stdout) != 0)
@@ -68,15 +71,9 @@ static int watch_list(const struct cli_options *o, const struct config *config)
     }
 }
 
-int verb_list(const struct cli_options *o)
+int verb_list(struct session *s)
 {
-    static struct config config;
-
-    if (o->interval_ns && !o->watch)
+    if (s->options->interval_ns && !s->options->watch)
         return output_verb_fail(CLI_USAGE, "list", "--interval is for --watch");
-    int r = session_load_config(o, false, &config);
-
-    if (r != CLI_OK)
-        return r;
-    return o->watch ? watch_list(o, &config) : print_list(o, &config);
+    return session_load(s, false) ?: s->options->watch ? watch_list(s) : print_list(s);
 }

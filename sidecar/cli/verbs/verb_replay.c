@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "lease/trace/replay.h"
 #include "util/build_version.h"
 #include "util/cleanup.h"
@@ -274,8 +274,9 @@ static int print_scenario(struct trace_reader *r, const char *path)
     return CLI_OK;
 }
 
-int verb_replay(const struct cli_options *o)
+int verb_replay(struct session *s)
 {
+    const struct cli_options *o = s->options;
     static struct trace_reader reader;
     int code = CLI_OK;
 

@@ -7,12 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
 #include "cli/inspect/local_status.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
 #include "cli/running_job.h"
-#include "database/blocking/blocking.h"
+
+#include "cli/session.h"
+#include "database/blocking/blocking_request.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
@@ -28,36 +29,28 @@
 
 /* Lets `release` read a lease row that a manual UPDATE has damaged. release_stopped() repairs it. */
 
-static int query_damaged_row(struct blocking *db, const char *lease, struct table **ret,
-                             struct blocking_error *ret_error)
-{
-    char sql[sizeof DAMAGED_LEASE_SQL + LEASE_NAME_MAX];
-
-    snprintf(sql, sizeof sql, DAMAGED_LEASE_SQL, lease);
-    return blocking_query(db, false, sql, ret, ret_error);
-}
-
 /* True if the row needs a repair. A row can be free and readable, and still keep members from leading. */
-static bool repair_needed(struct blocking *db, const char *lease)
+static bool repair_needed(struct session *s)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, DAMAGED_LEASE_SQL, lease);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(s->db, DAMAGED_LEASE_SQL, s->config->name);
 
     return t && t->rows > 0;
 }
 
-static int read_damaged_as_held(struct blocking *db, const char *lease, struct lease_row *ret)
+static int read_damaged_as_held(struct session *s, struct lease_row *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {};
-    int r = query_damaged_row(db, lease, &t, &error);
+    int r = blocking_read(s->db, false, &t, DAMAGED_LEASE_SQL, s->config->name);
+    unsigned error = blocking_error(s->db)->error;
 
     /* For a missing view, an account without privileges gets "access denied" instead of "no such table". */
-    if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
+    if (error == ER_TABLEACCESS_DENIED_ERROR || error == ER_NO_SUCH_TABLE)
         return output_fail(CLI_FAILED, "the lease row is malformed, and the schema is from an earlier "
                                        "version that cannot repair it. No request was written\n"
                                        "{init}, then repeat this");
     if (r != BLOCKING_OK)
-        return session_print_error("cannot read the lease", r, &error);
+        return session_fail(s, "cannot read the lease");
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
     if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
         return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
@@ -71,31 +64,30 @@ static int read_damaged_as_held(struct blocking *db, const char *lease, struct l
  * Like session_read_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is
  * the member whose row shows that it leads, if there is one. @ret_malformed may be NULL.
  */
-static int read_lease_leniently(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
-                                bool *ret_malformed)
+static int read_lease_leniently(struct session *s, bool causal, struct lease_row *ret, bool *ret_malformed)
 {
-    struct blocking_error error = {};
+
     bool found = false;
-    int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
+    int r = blocking_read_lease(s->db, causal, s->config->name, ret, &found);
 
     if (ret_malformed)
         *ret_malformed = r == BLOCKING_MALFORMED;
     if (r == BLOCKING_MALFORMED)
-        return read_damaged_as_held(db, lease, ret);
+        return read_damaged_as_held(s, ret);
     if (r != BLOCKING_OK)
-        return session_print_error("cannot read the lease", r, &error);
-    return found ? CLI_OK : session_read_lease(db, false, lease, ret); /* for its message */
+        return session_fail(s, "cannot read the lease");
+    return found ? CLI_OK : session_read_lease(s, false, ret); /* for its message */
 }
 
 /* ---------------------------------------------------------------- the request */
 
 /* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
-static int refuse_if_renewed(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
+static int refuse_if_renewed(struct session *s, struct lease_row *row)
 {
     const struct lease_version seen = row->version;
 
-    wait_pause(RELEASE_MISSED_RENEWALS * renew_ns);
-    int r = read_lease_leniently(db, true, lease, row, NULL);
+    wait_pause(RELEASE_MISSED_RENEWALS * lease_timing_slowest_renew_ns(&s->config->timing));
+    int r = read_lease_leniently(s, true, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
@@ -110,51 +102,46 @@ static int refuse_if_renewed(struct blocking *db, const char *lease, struct leas
  * A forced release is for a holder that is gone or cannot stop its controller, not for a working leader.
  * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
-static int verify_release(struct blocking *db, struct blocking_request_args *request, struct lease_row *row,
-                          const struct lease_timing *timing, bool malformed)
+static int verify_release(struct session *s, struct blocking_request_args *request, struct lease_row *row,
+                          bool malformed)
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
-    size_t count = 0;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
 
-    freshness_watch(db, request->lease, blocking_time_left_ns(db) / 4);
-    int r = session_require_reads(db, "cannot read the members")
-                ?: session_read_members(db, true, request->lease, &members, &count);
+    freshness_watch(s->db, request->lease, blocking_time_left_ns(s->db) / 4);
+    int r = session_require_reads(s, "cannot read the members") ?: session_read_members(s, true, &members);
 
     if (r != CLI_OK)
         return r;
     const struct listing listing = {.lease = request->lease,
                                     .row = row,
-                                    .ttl_ms = timing->ttl_ns / LEASE_NS_PER_MS,
-                                    .members = members,
-                                    .count = count};
+                                    .ttl_ms = s->config->timing.ttl_ns / LEASE_NS_PER_MS,
+                                    .members = members.list,
+                                    .count = members.count};
     bool stopping = false;
 
     request->epoch = row->version.epoch;
-    for (size_t i = 0; i < count; i++) {
-        stopping = stopping || listing_is_stopping_holder(&listing, &members[i]);
-        if (listing_is_active_holder(&listing, &members[i]))
+    for (size_t i = 0; i < members.count; i++) {
+        stopping = stopping || listing_is_stopping_holder(&listing, &members.list[i]);
+        if (listing_is_active_holder(&listing, &members.list[i]))
             return output_fail(CLI_FAILED,
                                "%s holds the lease and its sidecar is alive: %s, and the sidecar stops the "
                                "controller itself",
-                               members[i].member.name,
+                               members.list[i].member.name,
                                malformed ? "end that sidecar first" : "use step-down");
     }
     /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
-    return stopping || row->state == LEASE_ROW_FREE
-               ? CLI_OK
-               : refuse_if_renewed(db, request->lease, row, lease_timing_slowest_renew_ns(timing));
+    return stopping || row->state == LEASE_ROW_FREE ? CLI_OK : refuse_if_renewed(s, row);
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
-static int read_and_verify_lease(struct blocking *db, struct blocking_request_args *request,
-                                 const struct lease_timing *timing, struct lease_row *row)
+static int read_and_verify_lease(struct session *s, struct blocking_request_args *request,
+                                 struct lease_row *row)
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
-    int r = release ? read_lease_leniently(db, true, request->lease, row, &malformed)
-                    : session_read_lease(db, false, request->lease, row);
+    int r = release ? read_lease_leniently(s, true, row, &malformed) : session_read_lease(s, false, row);
 
     if (r == CLI_OK && release)
-        r = verify_release(db, request, row, timing, malformed);
+        r = verify_release(s, request, row, malformed);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     output_error("refused: this node did not catch up with the others in time, so it is unknown whether the "
@@ -166,18 +153,15 @@ static int read_and_verify_lease(struct blocking *db, struct blocking_request_ar
  * Refuses a release in a write stall. A live holder then looks dead: it neither renews nor sends heartbeats.
  * Our causal reads may still answer, so they do not reveal the stall.
  */
-static int rule_out_stall(struct blocking *db, struct blocking_request_args *request,
-                          const struct config *config, struct lease_row *row)
+static int rule_out_stall(struct session *s, struct blocking_request_args *request, struct lease_row *row)
 {
     uint64_t counter = row->version.counter;
-    int r = session_require_fresh(db, config, "The release is refused. No request was written");
+    int r = session_require_fresh(s, "The release is refused. No request was written");
 
     if (r == CLI_OK)
-        r = read_lease_leniently(db, false, request->lease, row, NULL);
+        r = read_lease_leniently(s, false, row, NULL);
     /* If the row has changed, a stall may have ended just now. Then repeat the checks. */
-    return r == CLI_OK && row->version.counter != counter
-               ? read_and_verify_lease(db, request, &config->timing, row)
-               : r;
+    return r == CLI_OK && row->version.counter != counter ? read_and_verify_lease(s, request, row) : r;
 }
 
 /* A running sidecar keeps its name when the host gets a new one (R10.4). */
@@ -189,49 +173,44 @@ static bool is_held_here(const struct config *c, const struct lease_row *row)
            strcmp(row->holder, status.member[0] ? status.member : c->member) == 0;
 }
 
-int verb_request_is_held_here(const struct cli_options *o)
+int verb_request_is_held_here(struct session *s)
 {
-    static struct config config;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct lease_row row;
 
-    if (session_load_config(o, false, &config) != CLI_OK || session_open(o, &config, true, &db) != CLI_OK ||
-        session_read_lease(db, true, config.name, &row) != CLI_OK)
+    if (session_load(s, false) != CLI_OK || session_connect(s, SESSION_WRITES) != CLI_OK ||
+        session_read_lease(s, true, &row) != CLI_OK)
         return CLI_FAILED;
-    return is_held_here(&config, &row) ? CLI_OK : CLI_NO_LEADER;
+    return is_held_here(s->config, &row) ? CLI_OK : CLI_NO_LEADER;
 }
 
 /* step-down --all must neither move another host's lease, nor restart a controller in place. */
-static int verify_move_from_here(struct blocking *db, const struct config *c, struct lease_row *row,
-                                 const struct cli_options *o)
+static int verify_move_from_here(struct session *s, struct lease_row *row)
 {
-    if (is_held_here(c, row) && !successor_await_candidate(db, c, row, o))
-        return session_require_reads(db, "skipped: cannot tell whether another member can lead")
+    if (is_held_here(s->config, row) && !successor_await_candidate(s, row))
+        return session_require_reads(s, "skipped: cannot tell whether another member can lead")
                    ?: output_fail(CLI_FAILED,
                                   "skipped: no other member can lead now. No request was written");
-    int r = session_read_lease(db, true, c->name, row);
+    int r = session_read_lease(s, true, row);
 
-    return r != CLI_OK || is_held_here(c, row)
+    return r != CLI_OK || is_held_here(s->config, row)
                ? r
                : output_fail(CLI_NO_LEADER, "this host no longer holds the lease. No request was written");
 }
 
 /* Writes the request. A lease without a leader has its own exit code, CLI_NO_LEADER. */
-static int send_request(struct blocking *db, struct blocking_request_args *request,
-                        const struct config *config, const struct cli_options *o, uint64_t *ret_request)
+static int send_request(struct session *s, struct blocking_request_args *request, uint64_t *ret_request)
 {
-    struct blocking_error error = {};
+    const struct cli_options *o = s->options;
     struct lease_row row;
-    int r = read_and_verify_lease(db, request, &config->timing, &row);
+    int r = read_and_verify_lease(s, request, &row);
 
     if (r == CLI_OK && request->action == ACTION_RELEASE)
-        r = rule_out_stall(db, request, config, &row);
+        r = rule_out_stall(s, request, &row);
     if (r != CLI_OK)
         return r;
-    bool repairs =
-        request->action == ACTION_RELEASE && row.state == LEASE_ROW_FREE && repair_needed(db, request->lease);
+    bool repairs = request->action == ACTION_RELEASE && row.state == LEASE_ROW_FREE && repair_needed(s);
 
-    r = session_require_reads(db, "cannot read the lease, so no request was written");
+    r = session_require_reads(s, "cannot read the lease, so no request was written");
     if (r != CLI_OK)
         return r;
     /* A switchover is allowed without a leader, because it also ends its target's back-off. */
@@ -239,24 +218,25 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
         request->action != ACTION_SWITCHOVER && !repairs)
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);
-    if (o->all && (r = verify_move_from_here(db, config, &row, o)) != CLI_OK)
+    if (o->all && (r = verify_move_from_here(s, &row)) != CLI_OK)
         return r;
     if (!o->all && action_specs[request->action].hands_over) {
-        successor_await_candidate(db, config, &row, o);
-        session_require_reads(db, "warning: cannot tell whether another member can lead");
+        successor_await_candidate(s, &row);
+        session_require_reads(s, "warning: cannot tell whether another member can lead");
     }
-    r = blocking_submit_request(db, request, ret_request, &error);
-    if (r == 0)
+    if (blocking_submit_request(s->db, request, ret_request) == BLOCKING_OK)
         return CLI_OK;
+    const struct blocking_error error = *blocking_error(s->db);
+
     if (error.outcome == LEASE_RESULT_UNKNOWN)
         return output_fail(
             CLI_TIMEOUT,
             "%s: %s: it is unknown whether the request was written: check {history} before you ask again",
             error.endpoint, error.text);
-    int code = session_print_error("the request was refused", r, &error);
+    int code = session_fail(s, "the request was refused");
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
-    return blocking_request_found_no_holder(r, &error) ? CLI_NO_LEADER : code;
+    return blocking_request_found_no_holder(&error) ? CLI_NO_LEADER : code;
 }
 
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
@@ -285,43 +265,40 @@ static const char *make_reason(const struct cli_options *o, char buf[ROWS_TEXT_M
     return buf;
 }
 
-static int send_request_and_await(const struct cli_options *o, enum action action)
+static int send_request_and_await(struct session *s, enum action action)
 {
-    static struct config config;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    int r = session_load_config(o, false, &config);
+    const struct cli_options *o = s->options;
+    int r = session_load(s, false);
 
     if (r == CLI_OK && action_specs[action].stops_controller)
-        r = running_job_respect(o, &config);
+        r = running_job_respect(s);
     const uint64_t now = clocks_boot_ns();
-    struct outcome_wait wait = {.options = o,
-                                .config = &config,
-                                .db = &db,
+    struct outcome_wait wait = {.session = s,
                                 .requested_ns = now,
                                 /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
                                 .action = &action_specs[action]};
 
     if (r == CLI_OK && action == ACTION_RELEASE)
-        r = verify_release_timeout(o, &config.timing);
+        r = verify_release_timeout(o, &s->config->timing);
     if (r == CLI_OK)
-        r = session_open(o, &config, true, &db);
+        r = session_connect(s, SESSION_WRITES);
     if (r != CLI_OK)
         return r;
     char reason[ROWS_TEXT_MAX + 1];
     struct blocking_request_args request = {.action = action,
-                                            .lease = config.name,
+                                            .lease = s->config->name,
                                             .target = o->to_member,
                                             .hold_s = o->hold_ns / LEASE_NS_PER_S,
                                             .reason = make_reason(o, reason)};
 
-    r = send_request(db, &request, &config, o, &wait.request_id);
+    r = send_request(s, &request, &wait.request_id);
     if (r != CLI_OK)
         return r;
     if (wait.action->stops_controller &&
         !o->timeout_given) { /* the controller may take its own time to end */
-        wait.until_ns += session_stop_time_ns(&config);
-        blocking_set_timeout(db, o->timeout_ns + session_stop_time_ns(&config));
+        wait.until_ns += session_stop_time_ns(s);
+        blocking_set_timeout(s->db, o->timeout_ns + session_stop_time_ns(s));
     }
     return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request_id);
 }
@@ -331,8 +308,9 @@ static int print_missing_option(const char *verb, const char *option, const char
     return output_verb_fail(CLI_USAGE, verb, "give %s: %s", option, reason);
 }
 
-int verb_request(const struct cli_options *o)
+int verb_request(struct session *s)
 {
+    const struct cli_options *o = s->options;
     const struct action_spec *a = &action_specs[o->action];
 
     if (a->duration && o->hold_ns == 0)
@@ -345,6 +323,6 @@ int verb_request(const struct cli_options *o)
     if (a->why_reason_required && (!o->reason || !o->reason[0]))
         return print_missing_option(a->verb, "--reason TEXT", a->why_reason_required);
     /* A switchover without a name is a step-down. */
-    return send_request_and_await(o, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
+    return send_request_and_await(s, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
                                                                                      : o->action);
 }

@@ -3,18 +3,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/local_status.h"
 #include "cli/print_config.h"
 #include "cli/run_once.h"
 #include "cli/sandbox.h"
+#include "cli/session.h"
 #include "config/running.h"
 #include "config/watchdog.h"
 #include "daemon/daemon.h"
 #include "database/link/worker.h"
 #include "util/advice.h"
 #include "util/fsio.h"
+#include "util/unreadable.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)
@@ -127,12 +128,13 @@ static void announce_restart(const struct config *c)
             changes.need_restart, c->name);
 }
 
-static int verify_config(const struct cli_options *o)
+static int verify_config(struct session *s)
 {
+    const struct cli_options *o = s->options;
     static struct config_errors errors;
-    static struct config config;
-    const struct config *c = &config;
-    int r = session_load_config_with_errors(o, true, &config, &errors);
+
+    const struct config *c = s->config;
+    int r = session_load_with_errors(s, true, &errors);
 
     if (r == CLI_OK)
         verify_host(c, &errors);
@@ -158,18 +160,18 @@ static int verify_config(const struct cli_options *o)
  * For a refused configuration, prints the times if they are readable: they may be the cause. Does not check
  * this host's hooks and files; --check-config does that.
  */
-static int print_config(const struct cli_options *o)
+static int print_config(struct session *s)
 {
     static struct config_errors errors;
-    static struct config config;
-    int r = session_load_config_with_errors(o, false, &config, &errors);
+
+    int r = session_load_with_errors(s, false, &errors);
 
     if (r != CLI_OK && errors.timing_invalid)
         return r;
-    if ((o->json ? print_config_json : print_config_text)(&config, r == CLI_OK, stdout) < 0)
+    if ((s->options->json ? print_config_json : print_config_text)(s->config, r == CLI_OK, stdout) < 0)
         return CLI_FAILED;
     if (r == CLI_OK)
-        warn_about_risks(&config);
+        warn_about_risks(s->config);
     return r;
 }
 
@@ -184,23 +186,25 @@ static int print_config(const struct cli_options *o)
     _exit(code);
 }
 
-int verb_run(const struct cli_options *o)
+int verb_run(struct session *s)
 {
-    static struct config config;
+    const struct cli_options *o = s->options;
 
+    if (!o->check_config)
+        unreadable_keep_notes(NULL);
     if (o->has_command)
-        return run_once(o);
+        return run_once(s);
     if (o->json && !o->print_config && !o->check_config)
         return output_verb_fail(CLI_USAGE, "run", "--json is for --print-config and --check-config");
     if (o->print_config && o->check_config)
         return output_verb_fail(CLI_USAGE, "run", "--check-config or --print-config: give one of them");
     if (o->print_config)
-        return print_config(o);
+        return print_config(s);
     if (o->check_config)
-        return verify_config(o);
-    int r = session_load_config(o, true, &config);
+        return verify_config(s);
+    int r = session_load(s, true);
 
     if (r != CLI_OK)
         return r;
-    exit_now(daemon_run(&config, o->trace));
+    exit_now(daemon_run(s->config, o->trace));
 }

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cli/cli.h"
+#include "cli/session.h"
 #include "database/selftest/selftest.h"
 #include "util/build_version.h"
 
@@ -66,21 +66,20 @@ static int print_json(const struct selftest_result *r)
                                  (int)r->revision, "nodes", nodes, "cases", cases));
 }
 
-int verb_selftest(const struct cli_options *o)
+int verb_selftest(struct session *s)
 {
-    static struct config config;
     struct selftest_result result;
     struct blocking_config connection;
-    int r = session_load_config(o, false, &config);
+    int r = session_load(s, false);
 
     if (r != CLI_OK)
         return r;
-    config_get_connection(&config, NULL, &connection);
-    connection.limit_ns = o->timeout_ns;
-    if (session_read_password(o, &config, &connection.password) != CLI_OK)
+    config_get_connection(s->config, NULL, &connection);
+    connection.limit_ns = s->limit_ns;
+    if (session_read_password(s, &connection.password) != CLI_OK)
         return CLI_USAGE;
     selftest_run(&connection, print_progress, &result);
-    if (o->json)
+    if (s->options->json)
         r = print_json(&result);
     else
         print_text(&result);

@@ -9,9 +9,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
+#include "cli/config_path.h"
 #include "cli/inspect/local_status.h"
 #include "cli/lease_rows.h"
+#include "cli/session.h"
 #include "lease/state/leader_file.h"
 #include "report/view.h"
 #include "report/view_json.h"
@@ -35,18 +36,21 @@
  * Finds run_dir even if the configuration has an error, or this user may not read it. A running sidecar keeps
  * leading in both cases, so the question still needs an answer.
  */
-static int find_run_dir(const struct cli_options *o, struct config *c)
+static int find_run_dir(struct session *s)
 {
+    const struct cli_options *o = s->options;
+    struct config *c = s->config;
     static struct config_errors errors;
     char lease[CONFIG_PATH_MAX];
 
     if (config_load(o->config_path, NULL, c, &errors) == 0)
         return CLI_OK;
-    if (!c->name[0] && !session_lease_is_new(o, lease) && session_lease_of_config(o->config_path, lease))
+    if (!c->name[0] && !config_path_is_of_new_lease(o, lease) &&
+        advice_lease_of_config(o->config_path, lease, sizeof lease))
         format_text(c->run_dir, sizeof c->run_dir, "/run/galera-lease/%s", lease);
     if (c->run_dir[0] && access(FSIO_PATH(c->run_dir, RUN_STATUS), F_OK) == 0)
         return CLI_OK;
-    return session_load_config(o, false, c); /* prints why */
+    return session_load(s, false); /* prints why */
 }
 
 static int ask_sidecar(const struct config *c)
@@ -79,16 +83,13 @@ static int ask_sidecar(const struct config *c)
     return view_is_leader(&view, &now) ? CLI_OK : CLI_NO_LEADER;
 }
 
-static int answer_is_leader(const struct cli_options *o)
+static int answer_is_leader(struct session *s)
 {
-    static struct config config;
 
-    if (o->json)
+    if (s->options->json)
         return output_verb_fail(CLI_USAGE, "status", "--is-leader prints nothing: leave out --json");
-    int r = find_run_dir(o, &config);
+    int r = find_run_dir(s) ?: ask_sidecar(s->config);
 
-    if (r == CLI_OK)
-        r = ask_sidecar(&config);
     unreadable_take(); /* no other file matters for the answer */
     return r;
 }
@@ -398,45 +399,43 @@ static int show_member_status(const struct cli_options *o, const char *member, c
     return s && print_text_or_json(o, &status, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
-static int show_database_status(const struct cli_options *o, const struct config *c)
+static int show_database_status(struct session *s)
 {
     static struct lease_rows_report report;
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
-    int r = lease_rows_read(o, c, &rows);
+    int r = lease_rows_read(s, &rows) ?: lease_rows_make_report(s, &rows, &report);
 
-    if (r == CLI_OK)
-        r = lease_rows_make_report(&rows, c, &report);
     if (r != CLI_OK)
         return r;
-    struct listing listing = lease_rows_listing(&rows, c);
+    struct listing listing = lease_rows_listing(&rows, s->config);
 
     listing.report = &report.report;
-    return show_member_status(o, c->member, &listing);
+    return show_member_status(s->options, s->config->member, &listing);
 }
 
-int verb_status(const struct cli_options *o)
+int verb_status(struct session *s)
 {
-    static struct config config;
+    const struct config *c = s->config;
     struct local_status status;
 
-    if (o->is_leader)
-        return answer_is_leader(o);
-    int r = session_load_config(o, false, &config);
+    if (s->options->is_leader)
+        return answer_is_leader(s);
+    int r = session_load(s, false);
 
     if (r != CLI_OK)
         return r;
-    json_auto_t *json = local_status_read(&config, &status);
+    json_auto_t *json = local_status_read(c, &status);
 
     if (json)
-        return show_local_status(o, &config, &status, json);
-    if (status_file_is_unreadable(&config)) {
+        return show_local_status(s->options, c, &status, json);
+    if (status_file_is_unreadable(c)) {
         output_error("%s/" RUN_STATUS
                      " cannot be read, so it is unknown whether a sidecar runs on this host; "
                      "asking the database",
-                     config.run_dir);
-        r = show_database_status(o, &config);
+                     c->run_dir);
+        r = show_database_status(s);
         return r == CLI_NO_LEADER ? CLI_FAILED : r;
     }
-    output_error("no sidecar of lease %s runs on this host; asking the database", config.name);
-    return show_database_status(o, &config);
+    output_error("no sidecar of lease %s runs on this host; asking the database", c->name);
+    return show_database_status(s);
 }

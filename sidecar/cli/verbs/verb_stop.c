@@ -3,10 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cli.h"
 #include "cli/running_job.h"
 #include "cli/lease_rows.h"
 #include "cli/outcome.h"
+#include "cli/session_wait.h"
+#include "database/blocking/blocking_request.h"
 #include "database/sql/request_outcome.h"
 #include "database/sql/sync_sql.h"
 #include "database/sql/verb_sql.h"
@@ -16,24 +17,21 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 #include "util/utf8.h"
-#include "util/wait.h"
 
 #define POLL_NS        (100 * NS_PER_MS)
-#define OUTCOME_LAG_NS (3 * LEASE_NS_PER_S)  /* the leader writes the outcome after the release */
-#define READ_MAX_NS    (10 * LEASE_NS_PER_S) /* then another node is tried */
+#define OUTCOME_LAG_NS (3 * LEASE_NS_PER_S) /* the leader writes the outcome after the release */
+#define READ_MAX_NS    (10 * LEASE_NS_PER_S)
 
 struct block_job {
     const char *verb;
-    const struct cli_options *options;
-    const struct config *config;
+    struct session *session;
     uint64_t until_ns;  /* CLOCK_BOOTTIME */
     bool block_changed; /* by this call */
     bool has_repeated;  /* the call */
     bool latest_valid;  /* @latest was read after the call */
     struct lease_rows latest;
-    struct blocking_error read_error; /* of the last read */
-    unsigned read_failures;           /* of reads: each moves us to the next endpoint */
-    struct request_outcome outcome;   /* of the request that this stop has filed; OPEN: none */
+
+    struct request_outcome outcome; /* of the request that this stop has filed; OPEN: none */
 };
 
 static void job_deinit(struct block_job *job)
@@ -41,80 +39,56 @@ static void job_deinit(struct block_job *job)
     lease_rows_deinit(&job->latest);
 }
 
-static int print_refusal(const struct block_job *job, int r, const struct blocking_error *error)
+static int print_refusal(const struct block_job *job)
 {
+    const struct blocking_error *error = blocking_error(job->session->db);
+
     if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
                                 error->text);
-    return session_print_error("nothing was changed", r, error);
+    return session_fail(job->session, "nothing was changed");
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
 static int call_procedure(struct block_job *job, const char *reason)
 {
-    struct blocking_error error = {};
+    struct session *s = job->session;
     uint64_t changed = 0;
-    int r = session_open_and_read_lease(job->options, job->config, true, false, &job->latest.db,
-                                        &job->latest.row);
+    int r = session_connect(s, SESSION_WRITES) ?: session_read_lease(s, false, &job->latest.row);
 
     if (r != CLI_OK)
         return r;
-    r = blocking_call_on_lease(job->latest.db, job->verb, job->config->name, reason, &changed, &error);
+    r = blocking_call_on_lease(s->db, job->verb, s->config->name, reason, &changed);
     job->block_changed = changed != 0;
-    return r == BLOCKING_OK ? CLI_OK : print_refusal(job, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : print_refusal(job);
 }
 
 /* Reads causally: a lagging node may show a free row that is held by now. */
-static void read_state(struct block_job *job)
+static bool read_state(struct block_job *job)
 {
-    struct lease_rows *s = &job->latest;
-    struct cli_options opts = *job->options;
-    struct blocking_error *error = &job->read_error;
-    uint64_t left_ns = max_u64(sub_u64(job->until_ns, clocks_boot_ns()), LEASE_NS_PER_S);
+    struct session *s = job->session;
     bool found = false;
 
-    opts.timeout_ns = min_u64(left_ns, READ_MAX_NS);
-    for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
-        session_open_endpoint(&opts, job->config, (i + job->read_failures) % job->config->endpoint_count,
-                              &s->db);
-    free(s->members);
-    s->members = NULL;
-    s->count = 0;
-    if (s->db)
-        blocking_set_timeout(s->db, opts.timeout_ns);
+    member_rows_deinit(&job->latest.members);
     job->latest_valid =
-        s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, error) == 0 && found &&
-        blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, error) == 0;
-    if (!job->latest_valid) {
-        s->db = blocking_close(s->db);
-        job->read_failures++;
-    }
+        blocking_read_lease(s->db, true, s->config->name, &job->latest.row, &found) == BLOCKING_OK && found &&
+        blocking_read_members(s->db, false, s->config->name, &job->latest.members) == BLOCKING_OK;
+    return job->latest_valid;
 }
 
-/* False: the time is over. */
-static bool wait_and_read_state(struct block_job *job)
+/* Even --no-wait needs the state, for warnings and refusals. So it, too, tries each endpoint. */
+static bool may_look_again(const struct block_job *job, const struct session_wait *wait)
 {
-    const struct wait wait = wait_until(sub_u64(job->until_ns, POLL_NS), POLL_NS); /* ends before the limit */
+    const struct session *s = job->session;
 
-    if (!wait_again(&wait))
-        return false;
-    read_state(job);
-    return true;
-}
-
-/* Reads the state, with retries on other endpoints. Even --no-wait needs it, for warnings and refusals. */
-static void read_first_state(struct block_job *job)
-{
-    read_state(job);
-    while (!job->latest_valid && job->read_failures <= job->config->endpoint_count &&
-           wait_and_read_state(job)) {
-    }
+    return s->options->wait ||
+           (blocking_error(s->db)->result != BLOCKING_OK && wait->failures < s->config->endpoint_count);
 }
 
 static bool has_leader(const struct block_job *job)
 {
-    const struct listing listing = lease_rows_listing(&job->latest, job->config);
+    const struct listing listing = lease_rows_listing(&job->latest, job->session->config);
 
     return job->latest_valid && job->latest.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
 }
@@ -123,8 +97,8 @@ static bool has_leader(const struct block_job *job)
 static int print_json(const struct block_job *job, bool done, int code)
 {
     const struct lease_row *row = &job->latest.row;
-    json_t *j = json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
-                          job->block_changed, "done", done, "holder",
+    json_t *j = json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->session->config->name,
+                          "changed", job->block_changed, "done", done, "holder",
                           row->state != LEASE_ROW_FREE ? row->holder : NULL, "leader",
                           has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                           "retired_by", row->retired ? row->retired_by : NULL);
@@ -136,8 +110,10 @@ static int print_json(const struct block_job *job, bool done, int code)
 
 static int print_unreadable(const struct block_job *job)
 {
-    if (job->read_error.text[0])
-        output_error("%s: %s", job->read_error.endpoint, job->read_error.text);
+    const struct blocking_error error = blocking_take_error(job->session->db);
+
+    if (error.text[0])
+        output_error("%s: %s", error.endpoint, error.text);
     return output_verb_fail(CLI_UNREACHABLE, job->verb,
                             "the lease cannot be read now, so it is unknown whether the controller runs. "
                             "Repeat this, or run {check}");
@@ -151,7 +127,7 @@ static int print_unreadable(const struct block_job *job)
  */
 static uint64_t sum_holder_counters(const struct lease_rows *s)
 {
-    for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
+    for (const struct rows_member *m = s->members.list; m < s->members.list + s->members.count; m++)
         if (strcmp(m->member.name, s->row.holder) == 0)
             return s->row.version.counter + m->member.heartbeat;
     return s->row.version.counter;
@@ -159,7 +135,7 @@ static uint64_t sum_holder_counters(const struct lease_rows *s)
 
 static bool holder_fails_rehearsal(const struct lease_rows *s)
 {
-    for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
+    for (const struct rows_member *m = s->members.list; m < s->members.list + s->members.count; m++)
         if (strcmp(m->member.name, s->row.holder) == 0)
             return m->member.cannot_claim || member_detail_has(&m->detail, CONDITION_REHEARSAL);
     return false;
@@ -171,30 +147,38 @@ static bool holder_fails_rehearsal(const struct lease_rows *s)
  */
 static void repeat_call_if_needed(struct block_job *job)
 {
-    struct blocking_error error;
+    struct session *s = job->session;
     uint64_t changed;
 
-    if (!job->has_repeated && job->latest_valid && holder_fails_rehearsal(&job->latest))
-        job->has_repeated = blocking_call_on_lease(job->latest.db, job->verb, job->config->name,
-                                                   job->options->reason, &changed, &error) == BLOCKING_OK;
+    if (job->has_repeated || !holder_fails_rehearsal(&job->latest))
+        return;
+    /* The stop is stored already, so a failure only makes us wait in vain. */
+    job->has_repeated = blocking_call_on_lease(s->db, job->verb, s->config->name, s->options->reason,
+                                               &changed) == BLOCKING_OK ||
+                        blocking_take_error(s->db).outcome != LEASE_RESULT_REFUSED;
 }
 
 /* Waits for the release (R6). False: the holder has been silent for a whole ttl. */
 static bool await_release(struct block_job *job)
 {
+    struct session *s = job->session;
     const struct lease_row *row = &job->latest.row;
-    uint64_t counters = sum_holder_counters(&job->latest), since_ns = clocks_boot_ns();
+    uint64_t counters = 0, since_ns = 0;
 
-    while (!job->latest_valid || (row->stopped && row->state != LEASE_ROW_FREE)) {
-        if (!job->latest_valid || sum_holder_counters(&job->latest) != counters) {
+    SESSION_WAIT (wait, s, job->until_ns, POLL_NS) {
+        bool is_read = read_state(job);
+
+        if (!may_look_again(job, &wait) || (is_read && (!row->stopped || row->state == LEASE_ROW_FREE)))
+            break;
+        if (!is_read)
+            continue;
+        if (wait.is_first || sum_holder_counters(&job->latest) != counters) {
             counters = sum_holder_counters(&job->latest);
             since_ns = clocks_boot_ns();
         }
-        if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
+        if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(s->config->timing.ttl_ns))
             return false;
         repeat_call_if_needed(job);
-        if (!wait_and_read_state(job))
-            break;
     }
     return true;
 }
@@ -229,26 +213,27 @@ static int verify_stopped(const struct block_job *job, bool holder_alive)
 
 static void read_outcome(struct block_job *job)
 {
-    blocking_set_timeout(job->latest.db, READ_MAX_NS);
-    const struct wait wait = wait_for(OUTCOME_LAG_NS, POLL_NS);
+    struct session *s = job->session;
 
-    do {
+    SESSION_WAIT (wait, s, clocks_boot_ns() + OUTCOME_LAG_NS, POLL_NS) {
         _cleanup_(table_freep) struct table *t =
-            blocking_query_or_null(job->latest.db, STOP_OUTCOME_SQL, job->config->name);
+            blocking_query_or_null(s->db, STOP_OUTCOME_SQL, s->config->name);
 
-        if (!t && !job->latest.row.syncs) /* with file sync, require_files_known() reports the failure */
-            session_require_reads(job->latest.db, "warning: it is unknown whether the stop needed force");
         job->outcome = request_outcome_decode(table_text(t, 0, 0));
-        if (job->outcome.standing != OUTCOME_OPEN || !t || t->rows == 0)
-            break;
-    } while (wait_again(&wait));
+        if (!blocking_has_failed(s->db) && (job->outcome.standing != OUTCOME_OPEN || !t || t->rows == 0))
+            return;
+    }
+    if (!job->latest.row.syncs) /* with file sync, require_files_known() reports the failure */
+        session_require_reads(s, "warning: it is unknown whether the stop needed force");
 }
 
 static int require_files_known(const struct block_job *job)
 {
-    if (!job->latest.row.syncs)
+    if (!job->latest.row.syncs) {
+        blocking_take_error(job->session->db); /* the row has shown that it has no files */
         return CLI_OK;
-    return session_require_reads(job->latest.db,
+    }
+    return session_require_reads(job->session,
                                  "the controller is stopped, but it is unknown whether its last changes of "
                                  "the files are stored. Repeat this before you start it on another host");
 }
@@ -261,9 +246,9 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
 {
     char owner[LEASE_NAME_MAX + 1], why[ROWS_TEXT_MAX + 1];
 
-    blocking_set_timeout(job->latest.db, READ_MAX_NS);
+    blocking_set_timeout(job->session->db, READ_MAX_NS);
     _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(job->latest.db, SYNC_OWNER_SQL, job->config->name);
+        blocking_query_or_null(job->session->db, SYNC_OWNER_SQL, job->session->config->name);
 
     if (!t || t->rows == 0)
         return require_files_known(job);
@@ -281,32 +266,33 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
         owner, why[0] ? ": " : "", why, owner);
 }
 
-int verb_stop(const struct cli_options *o)
+int verb_stop(struct session *s)
 {
-    static struct config config;
-    _cleanup_(job_deinit) struct block_job job = {.verb = "stop", .options = o, .config = &config};
+    const struct cli_options *o = s->options;
+    _cleanup_(job_deinit) struct block_job job = {.verb = "stop", .session = s};
 
     if (!o->reason || !o->reason[0])
         return output_verb_fail(CLI_USAGE, "stop",
                                 "give --reason TEXT: the controller stops on all hosts, and {list} shows "
                                 "why. To move it to another host, use step-down");
-    int r = session_load_config(o, false, &config) ?: running_job_respect(o, &config);
+    int r = session_load(s, false) ?: running_job_respect(s);
 
-    job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(&config));
+    job.until_ns =
+        clocks_boot_ns() + o->timeout_ns - POLL_NS + (o->timeout_given ? 0 : session_stop_time_ns(s));
     if (r == CLI_OK)
         r = call_procedure(&job, o->reason);
     if (r != CLI_OK)
         return r;
     if (!o->json) {
-        printf(advise("the lease %s %s: no member starts the controller until {start}\n"), config.name,
+        printf(advise("the lease %s %s: no member starts the controller until {start}\n"), s->config->name,
                job.block_changed ? "is stopped" : "was stopped already");
         fflush(stdout); /* the rest may take a while */
     }
     bool was_held = job.latest.row.state != LEASE_ROW_FREE;
+    bool holder_alive = await_release(&job);
 
-    read_first_state(&job);
     if (o->wait || !job.latest_valid || job.latest.row.retired)
-        r = verify_stopped(&job, !o->wait || await_release(&job));
+        r = verify_stopped(&job, holder_alive);
     bool done =
         r == CLI_OK && job.latest_valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
 
@@ -336,7 +322,7 @@ static bool stays_blocked(const struct block_job *job)
 
 static int verify_started(const struct block_job *job)
 {
-    const struct listing listing = lease_rows_listing(&job->latest, job->config);
+    const struct listing listing = lease_rows_listing(&job->latest, job->session->config);
     char text[2 * ROWS_TEXT_MAX + 128], remedy[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
@@ -361,50 +347,49 @@ static int verify_started(const struct block_job *job)
 /* Waits until a member leads, or a start above @after_epoch has failed. */
 static int await_start(struct block_job *job, uint64_t after_epoch)
 {
-    const struct lease_rows *s = &job->latest;
+    struct session *s = job->session;
+    const struct member_rows *members = &job->latest.members;
     uint64_t leads_since_ns = 0;
 
-    while (!stays_blocked(job)) {
-        const struct rows_member *failed = start_find_failed(s->members, s->count, after_epoch);
+    SESSION_WAIT (wait, s, job->until_ns, POLL_NS) {
+        read_state(job);
+        if (!may_look_again(job, &wait) || stays_blocked(job))
+            break;
+        const struct rows_member *failed = start_find_failed(members->list, members->count, after_epoch);
 
         if (failed)
             return start_print_failure(failed);
-        if (has_leader(job) &&
-            start_has_settled(job->config, s->members, s->count, s->row.holder, &leads_since_ns))
-            break;
-        if (!wait_and_read_state(job))
+        if (has_leader(job) && start_has_settled(s->config, members->list, members->count,
+                                                 job->latest.row.holder, &leads_since_ns))
             break;
     }
-    return verify_started(job);
+    return s->options->wait || !job->latest_valid || stays_blocked(job) ? verify_started(job) : CLI_OK;
 }
 
 /*
  * start --hold (R12.2). Waits for the hold, but not for a leader: the controller's schema migration may block
  * all commits, including the heartbeat that would show the leader.
  */
-static int start_with_hold(struct block_job *job, struct config *config)
+static int start_with_hold(struct block_job *job)
 {
-    const struct cli_options *o = job->options;
+    struct session *s = job->session;
+    const struct cli_options *o = s->options;
     const struct blocking_request_args request = {.action = ACTION_HOLD,
                                                   .starts = true,
-                                                  .lease = config->name,
+                                                  .lease = s->config->name,
                                                   .hold_s = o->hold_ns / LEASE_NS_PER_S,
                                                   .reason = o->reason};
-    struct outcome_wait wait = {.options = o,
-                                .config = config,
-                                .db = &job->latest.db,
+    struct outcome_wait wait = {.session = s,
                                 .until_ns = job->until_ns - o->timeout_ns / 10, /* for a last read */
                                 .action = &action_specs[ACTION_HOLD]};
-    struct blocking_error error = {};
-    int r = session_open_and_read_lease(o, config, true, false, &job->latest.db, &job->latest.row);
+    int r = session_connect(s, SESSION_WRITES) ?: session_read_lease(s, false, &job->latest.row);
 
     if (r != CLI_OK)
         return r;
-    r = blocking_submit_request(job->latest.db, &request, &wait.request_id, &error);
-    if (r != BLOCKING_OK)
-        return print_refusal(job, r, &error);
+    if (blocking_submit_request(s->db, &request, &wait.request_id) != BLOCKING_OK)
+        return print_refusal(job);
     if (!o->json) {
-        printf("the lease %s is started\n", config->name);
+        printf("the lease %s is started\n", s->config->name);
         fflush(stdout);
     }
     if (!o->wait)
@@ -418,37 +403,33 @@ static int start_with_hold(struct block_job *job, struct config *config)
     return r;
 }
 
-int verb_start(const struct cli_options *o)
+int verb_start(struct session *s)
 {
-    static struct config config;
+    const struct cli_options *o = s->options;
     _cleanup_(job_deinit) struct block_job job = {
-        .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
+        .verb = "start", .session = s, .until_ns = clocks_boot_ns() + o->timeout_ns - POLL_NS};
 
     if ((o->hold_ns != 0) != (o->reason && o->reason[0]))
         return output_verb_fail(
             CLI_USAGE, "start",
             "give --hold TIME and --reason TEXT together: {list} shows the reason of a hold");
-    int r = session_load_config(o, false, &config);
+    int r = session_load(s, false);
 
     if (r == CLI_OK && o->hold_ns != 0)
-        return start_with_hold(&job, &config);
+        return start_with_hold(&job);
     if (r == CLI_OK)
         r = call_procedure(&job, NULL);
     if (r != CLI_OK)
         return r;
     if (!o->json) {
-        printf("the lease %s %s\n", config.name, job.block_changed ? "is started" : "was not stopped");
+        printf("the lease %s %s\n", s->config->name, job.block_changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
     /* A start that was under way counts, too. */
     bool was_starting = !job.block_changed && job.latest.row.state != LEASE_ROW_FREE;
     uint64_t after_epoch = sub_u64(job.latest.row.version.epoch, was_starting);
 
-    read_first_state(&job);
-    if (o->wait)
-        r = await_start(&job, after_epoch);
-    else if (!job.latest_valid || stays_blocked(&job))
-        r = verify_started(&job);
+    r = await_start(&job, after_epoch);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);
     if (r == CLI_OK && has_leader(&job))

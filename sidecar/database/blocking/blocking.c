@@ -13,22 +13,23 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define CALL_TRIES 5
+#define CONFLICT_TRIES 5
 
 struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* the deadline, as clocks_boot_ns() */
     struct sightings sightings;
     bool waits_for_locks, requires_objects;
-    int failed_read; /* the result of the first read that failed */
-    struct blocking_error failed_read_error;
-    struct blocking_error timeout; /* why there is no worker any more */
+    struct blocking_error closed; /* why there is no worker */
+    struct blocking_error last, kept;
 };
 
 static void fill_error(struct blocking_error *error, const struct worker *worker,
                        const struct worker_result *result)
 {
-    *error = (struct blocking_error){.error = result->error,
+    *error = (struct blocking_error){.result = result->error == WORKER_ERROR_MALFORMED ? BLOCKING_MALFORMED
+                                                                                       : BLOCKING_FAILED,
+                                     .error = result->error,
                                      .stage = result->stage,
                                      .outcome = result->outcome,
                                      .non_primary = result->non_primary};
@@ -42,26 +43,37 @@ bool blocking_is_conflict(const struct blocking_error *error)
            error->error == ER_CHECKREAD;
 }
 
-static uint64_t deadline_after_ns(const struct blocking *db, uint64_t limit_ns)
+/* Ends the connection. Later statements are not sent, and fail with @why. */
+static void drop_worker(struct blocking *db, const struct blocking_error *why)
 {
-    return min_u64(clocks_boot_ns() + limit_ns, db->end_ns);
+    db->worker = worker_abandon(db->worker);
+    db->closed = *why;
+    db->closed.outcome = LEASE_RESULT_REFUSED;
 }
 
-/*
- * Runs one operation until @end_ns. After BLOCKING_TIMEOUT its thread may be stuck, so we drop the
- * connection, and all later operations time out at once, with the same error.
- */
+static struct blocking_error error_of_errno(int r)
+{
+    struct blocking_error error = {.result = r, .outcome = LEASE_RESULT_REFUSED};
+
+    snprintf(error.text, sizeof error.text, "%s", strerror(-r));
+    return error;
+}
+
+/* Runs one operation until @end_ns. After BLOCKING_TIMEOUT its thread may be stuck, so we drop the
+ * connection. */
 static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
                          const char *sql, struct worker_result *ret_result, struct blocking_error *ret_error)
 {
     *ret_error = (struct blocking_error){.outcome = LEASE_RESULT_REFUSED};
     if (!db->worker) {
-        *ret_error = db->timeout;
-        return BLOCKING_TIMEOUT;
+        *ret_error = db->closed;
+        return db->closed.result;
     }
     int r = worker_submit(db->worker, 0, kind, causal, sql);
-    if (r < 0)
+    if (r < 0) {
+        *ret_error = error_of_errno(r);
         return r;
+    }
     struct pollfd fd = {.fd = worker_fd(db->worker), .events = POLLIN};
     while (worker_take_result(db->worker, ret_result) == 0) {
         uint64_t now_ns = clocks_boot_ns();
@@ -70,9 +82,8 @@ static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind 
                 worker_timeout_result(db->worker, kind == WORKER_WRITE || kind == WORKER_CALL);
 
             fill_error(ret_error, db->worker, &timeout);
-            db->timeout = *ret_error;
-            db->timeout.outcome = LEASE_RESULT_REFUSED; /* later statements are not sent */
-            db->worker = worker_abandon(db->worker);
+            ret_error->result = BLOCKING_TIMEOUT;
+            drop_worker(db, ret_error);
             return BLOCKING_TIMEOUT;
         }
         poll(&fd, 1, (int)((end_ns - now_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
@@ -80,9 +91,8 @@ static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind 
     if (!ret_result->error)
         return BLOCKING_OK;
     fill_error(ret_error, db->worker, ret_result);
-    r = ret_result->error == WORKER_ERROR_MALFORMED ? BLOCKING_MALFORMED : BLOCKING_FAILED;
     worker_result_deinit(ret_result);
-    return r;
+    return ret_error->result;
 }
 
 static int try_endpoint(struct blocking *db, const struct blocking_config *config, size_t i, uint64_t end_ns,
@@ -169,26 +179,73 @@ static int connect_any(struct blocking *db, const struct blocking_config *config
     return fallback ? BLOCKING_OK : BLOCKING_UNREACHABLE;
 }
 
+/* Makes @error the last result, and with @keeps also the kept failure. Returns that result. */
+static int record(struct blocking *db, const struct blocking_error *error, bool keeps)
+{
+    db->last = *error;
+    if (keeps)
+        blocking_keep_error(db, error);
+    return error->result;
+}
+
+struct blocking *blocking_new(void)
+{
+    struct blocking *db = calloc(1, sizeof *db);
+
+    if (db)
+        blocking_disconnect(db);
+    return db;
+}
+
+int blocking_connect(struct blocking *db, const struct blocking_config *config)
+{
+    struct blocking_error error = {.outcome = LEASE_RESULT_REFUSED};
+
+    blocking_disconnect(db);
+    db->sightings = (struct sightings){};
+    db->waits_for_locks = db->requires_objects = false;
+    blocking_set_timeout(db, config->limit_ns);
+    int r = connect_any(db, config, &error);
+
+    if (r == BLOCKING_OK)
+        return record(db, &(struct blocking_error){0}, false);
+    if (r < 0)
+        error = error_of_errno(r);
+    error.result = r;
+    drop_worker(db, &error);
+    return record(db, &error, true);
+}
+
+void blocking_disconnect(struct blocking *db)
+{
+    drop_worker(db, &(struct blocking_error){.result = BLOCKING_UNREACHABLE, .text = "not connected"});
+}
+
+bool blocking_is_connected(const struct blocking *db)
+{
+    return db->worker != NULL;
+}
+
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
                   struct blocking_error *ret_error)
 {
-    *ret_error = (struct blocking_error){.outcome = LEASE_RESULT_REFUSED};
-    struct blocking *db = calloc(1, sizeof(*db));
+    _cleanup_(blocking_closep) struct blocking *db = blocking_new();
+
     if (!db)
-        return -ENOMEM;
-    db->end_ns = clocks_boot_ns() + config->limit_ns;
-    int r = connect_any(db, config, ret_error);
-    if (r == BLOCKING_OK)
-        *ret_db = db;
-    else
-        blocking_close(db);
-    return r;
+        *ret_error = error_of_errno(-ENOMEM);
+    else if (blocking_connect(db, config) != BLOCKING_OK)
+        *ret_error = blocking_take_error(db);
+    else {
+        *ret_error = (struct blocking_error){};
+        *ret_db = steal_ptr(db);
+    }
+    return ret_error->result;
 }
 
 struct blocking *blocking_close(struct blocking *db)
 {
     if (db) {
-        db->worker = worker_abandon(db->worker);
+        worker_abandon(db->worker);
         free(db);
     }
     return NULL;
@@ -232,11 +289,11 @@ const char *blocking_endpoint(const struct blocking *db)
     return db->worker ? worker_config(db->worker)->endpoint.text : "";
 }
 
-static int run_for_table(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
-                         const char *sql, struct table **ret_table, struct blocking_error *ret_error)
+static int run_for_table(struct blocking *db, enum worker_kind kind, bool causal, const char *sql,
+                         struct table **ret_table, struct blocking_error *ret_error)
 {
     struct worker_result result = {};
-    int r = run_operation(db, end_ns, kind, causal, sql, &result, ret_error);
+    int r = run_operation(db, db->end_ns, kind, causal, sql, &result, ret_error);
 
     if (r == BLOCKING_OK)
         *ret_table = result.table;
@@ -249,7 +306,7 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
     int r;
 
     do /* retry: a Galera applier thread that needs a lock can abort any statement, even a read */
-        r = run_for_table(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
+        r = run_for_table(db, WORKER_READ, causal, sql, ret_table, ret_error);
     while (r == BLOCKING_FAILED &&
            (db->waits_for_locks ? blocking_is_conflict(ret_error) : ret_error->error == ER_LOCK_DEADLOCK));
     return r;
@@ -258,59 +315,6 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 void blocking_wait_for_locks(struct blocking *db)
 {
     db->waits_for_locks = true;
-}
-
-/* Keeps the first failed read for blocking_failed_read(). Returns @r. */
-static int remember_failure(struct blocking *db, int r, const struct blocking_error *error)
-{
-    if (r == BLOCKING_OK || db->failed_read != BLOCKING_OK ||
-        (answer_absent(error->error) && !db->requires_objects))
-        return r;
-    db->failed_read = r;
-    db->failed_read_error = *error;
-    if (r < 0)
-        snprintf(db->failed_read_error.text, sizeof error->text, "%s", strerror(-r));
-    return r;
-}
-
-void blocking_require_objects(struct blocking *db, bool required)
-{
-    db->requires_objects = required;
-}
-
-int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error)
-{
-    if (db->failed_read != BLOCKING_OK)
-        *ret_error = db->failed_read_error;
-    return db->failed_read;
-}
-
-int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error)
-{
-    int r = blocking_failed_read(db, ret_error);
-
-    db->failed_read = BLOCKING_OK;
-    return r;
-}
-
-int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
-                        struct blocking_error *ret_error)
-{
-    return run_for_table(db, deadline_after_ns(db, limit_ns), WORKER_READ, false, sql, ret_table, ret_error);
-}
-
-struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
-{
-    struct blocking_error error = {.outcome = LEASE_RESULT_REFUSED};
-    struct table *table = NULL;
-    char sql[WORKER_SQL_MAX];
-    va_list args;
-
-    va_start(args, format);
-    int r = statement_vformat(sql, sizeof sql, format, args);
-    va_end(args);
-    remember_failure(db, r < 0 ? r : blocking_query(db, false, sql, &table, &error), &error);
-    return table;
 }
 
 int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
@@ -324,79 +328,162 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
     return r;
 }
 
-int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error)
-{
-    struct worker_result result = {};
+/* ---------------------------------------------------------------- the kept failure */
 
-    return run_operation(db, deadline_after_ns(db, limit_ns), WORKER_LEASE_WRITE, false, "DO 0", &result,
-                         ret_error);
+bool blocking_has_failed(const struct blocking *db)
+{
+    return db->kept.result != BLOCKING_OK;
 }
 
-int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
-                        bool *ret_found, struct blocking_error *ret_error)
+const struct blocking_error *blocking_error(const struct blocking *db)
 {
-    _cleanup_(table_freep) struct table *table = NULL;
-    char sql[2048];
-
-    int r = statement_read_lease(sql, sizeof(sql), lease, false);
-    if (r < 0)
-        return r;
-    r = blocking_query(db, causal, sql, &table, ret_error);
-    if (r != BLOCKING_OK)
-        return answer_closed_by_load(ret_error->error) ? r : remember_failure(db, r, ret_error);
-    *ret_found = table->rows > 0;
-    if (!*ret_found)
-        return BLOCKING_OK;
-    if (rows_lease_decode(table, 0, ret_row)) {
-        sightings_record_lease(&db->sightings, ret_row, clocks_boot_ns() / LEASE_NS_PER_MS);
-        return BLOCKING_OK;
-    }
-    *ret_error = (struct blocking_error){
-        .error = WORKER_ERROR_MALFORMED, .outcome = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
-    return BLOCKING_MALFORMED;
+    return blocking_has_failed(db) ? &db->kept : &db->last;
 }
 
-int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
-                             struct crash_loop *ret, struct blocking_error *ret_error)
+struct blocking_error blocking_take_error(struct blocking *db)
+{
+    const struct blocking_error error = *blocking_error(db);
+
+    db->kept = db->last = (struct blocking_error){};
+    return error;
+}
+
+void blocking_keep_error(struct blocking *db, const struct blocking_error *error)
+{
+    if (!blocking_has_failed(db))
+        db->kept = *error;
+}
+
+void blocking_require_objects(struct blocking *db, bool required)
+{
+    db->requires_objects = required;
+}
+
+/* ---------------------------------------------------------------- reads */
+
+/* @length: the result of building @sql. */
+static struct blocking_error read_table(struct blocking *db, bool causal, const char *sql, int length,
+                                        struct table **ret)
+{
+    struct blocking_error error;
+
+    if (length < 0)
+        return error_of_errno(length);
+    blocking_query(db, causal, sql, ret, &error);
+    return error;
+}
+
+static bool is_absent(const struct blocking *db, const struct blocking_error *error)
+{
+    return answer_absent(error->error) && !db->requires_objects;
+}
+
+int blocking_vread(struct blocking *db, bool causal, struct table **ret, const char *format, va_list args)
+{
+    char sql[WORKER_SQL_MAX];
+    const struct blocking_error error =
+        read_table(db, causal, sql, statement_vformat(sql, sizeof sql, format, args), ret);
+
+    return record(db, &error, true);
+}
+
+int blocking_read(struct blocking *db, bool causal, struct table **ret, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int r = blocking_vread(db, causal, ret, format, args);
+
+    va_end(args);
+    return r;
+}
+
+struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
 {
     struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
-    int r = crash_loop_statement(sql, sizeof(sql), lease, window);
+    va_list args;
 
-    if (r < 0)
-        return r;
-    r = blocking_query(db, false, sql, &table, ret_error);
-    if (r == BLOCKING_OK)
-        crash_loop_decode(table, window, ret);
-    table_free(table);
-    return remember_failure(db, r, ret_error);
+    va_start(args, format);
+    const struct blocking_error error =
+        read_table(db, false, sql, statement_vformat(sql, sizeof sql, format, args), &table);
+
+    va_end(args);
+    if (!is_absent(db, &error))
+        blocking_keep_error(db, &error);
+    return table;
 }
 
-int blocking_read_members(struct blocking *db, bool causal, const char *lease,
-                          struct rows_member **ret_members, size_t *ret_count,
-                          struct blocking_error *ret_error)
+int blocking_refuse_answer(struct blocking *db)
+{
+    return record(db, &(struct blocking_error){.result = BLOCKING_MALFORMED, .outcome = LEASE_RESULT_REFUSED},
+                  true);
+}
+
+int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                        bool *ret_found)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    struct rows_member *members;
     char sql[WORKER_SQL_MAX];
-    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
+    struct blocking_error error =
+        read_table(db, causal, sql, statement_read_lease(sql, sizeof sql, lease, false), &table);
 
-    if (r >= 0)
-        r = blocking_query(db, causal, sql, &table, ret_error);
-    if (r != BLOCKING_OK)
-        return remember_failure(db, r, ret_error);
-    members = calloc(table->rows + 1, sizeof(*members));
-    if (!members)
-        return -ENOMEM;
-    size_t count = rows_members_decode(table, members, table->rows);
-
-    sightings_record_members(&db->sightings, members, count, clocks_boot_ns() / LEASE_NS_PER_MS);
-    for (size_t i = 0; i < count; i++)
-        sightings_correct_member(&db->sightings, &members[i]);
-    *ret_members = members;
-    *ret_count = count;
-    return BLOCKING_OK;
+    *ret_found = table && table->rows > 0;
+    if (!*ret_found)
+        return record(db, &error, !is_absent(db, &error) && !answer_closed_by_load(error.error));
+    if (rows_lease_decode(table, 0, ret_row))
+        sightings_record_lease(&db->sightings, ret_row, clocks_boot_ns() / LEASE_NS_PER_MS);
+    else
+        error = (struct blocking_error){.result = BLOCKING_MALFORMED,
+                                        .error = WORKER_ERROR_MALFORMED,
+                                        .outcome = LEASE_RESULT_REFUSED,
+                                        .text = ROWS_MALFORMED_TEXT};
+    return record(db, &error, false);
 }
+
+int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                             struct crash_loop *ret)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char sql[WORKER_SQL_MAX];
+    const struct blocking_error error =
+        read_table(db, false, sql, crash_loop_statement(sql, sizeof sql, lease, window), &table);
+
+    if (table)
+        crash_loop_decode(table, window, ret);
+    return record(db, &error, !is_absent(db, &error));
+}
+
+void member_rows_deinit(struct member_rows *members)
+{
+    free(members->list);
+    *members = (struct member_rows){};
+}
+
+int blocking_read_members(struct blocking *db, bool causal, const char *lease, struct member_rows *members)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char sql[WORKER_SQL_MAX];
+    struct blocking_error error = read_table(
+        db, causal, sql, statement_read_members(sql, sizeof sql, lease, TABLE_ROWS_MAX, false), &table);
+
+    member_rows_deinit(members);
+    if (!table)
+        return record(db, &error, !is_absent(db, &error));
+    members->list = calloc(table->rows + 1, sizeof *members->list);
+    if (!members->list) {
+        error = error_of_errno(-ENOMEM);
+        return record(db, &error, true);
+    }
+    members->count = rows_members_decode(table, members->list, table->rows);
+    sightings_record_members(&db->sightings, members->list, members->count,
+                             clocks_boot_ns() / LEASE_NS_PER_MS);
+    for (size_t i = 0; i < members->count; i++)
+        sightings_correct_member(&db->sightings, &members->list[i]);
+    return record(db, &error, false);
+}
+
+/* ---------------------------------------------------------------- writes */
 
 /*
  * Calls a procedure, and retries after a conflict. A write that got a deadlock error may still be applied if
@@ -404,35 +491,95 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
  * the node without a quorum. It is also UNKNOWN after a lock timeout: a procedure retries by itself, so its
  * wait for earlier commits may have timed out after a deadlock error that we never saw.
  */
-static int call(struct blocking *db, const char *sql, bool until_done, uint64_t *ret_number,
-                struct blocking_error *ret_error)
+static struct blocking_error call(struct blocking *db, const char *sql, bool until_done, uint64_t *ret_number)
 {
     _cleanup_(table_freep) struct table *table = NULL;
+    struct blocking_error error;
     unsigned tries = 0;
     int r;
 
     do { /* retry here, too: not each procedure retries by itself, and none for ever */
-        r = run_for_table(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
+        r = run_for_table(db, WORKER_CALL, false, sql, &table, &error);
         tries++;
     } while (r == BLOCKING_FAILED &&
-             (until_done ? blocking_is_conflict(ret_error)
-                         : ret_error->error == ER_LOCK_DEADLOCK && tries < CALL_TRIES));
-    if (r == BLOCKING_FAILED &&
-        (ret_error->error == ER_LOCK_WAIT_TIMEOUT || (tries > 1 && ret_error->non_primary)))
-        ret_error->outcome = LEASE_RESULT_UNKNOWN;
-    if (r != BLOCKING_OK)
-        return r;
-    return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;
+             (until_done ? blocking_is_conflict(&error)
+                         : error.error == ER_LOCK_DEADLOCK && tries < CONFLICT_TRIES));
+    if (r == BLOCKING_FAILED && (error.error == ER_LOCK_WAIT_TIMEOUT || (tries > 1 && error.non_primary)))
+        error.outcome = LEASE_RESULT_UNKNOWN;
+    if (r == BLOCKING_OK && !table_u64(table, 0, 0, ret_number))
+        error.result = BLOCKING_MALFORMED;
+    return error;
 }
 
-int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
-                  struct blocking_error *ret_error)
+static struct blocking_error exec_with_retries(struct blocking *db, const char *sql)
 {
-    return call(db, sql, false, ret_number, ret_error);
+    struct blocking_error error;
+
+    for (unsigned tries = 1;; tries++)
+        if (blocking_exec(db, sql, NULL, &error) != BLOCKING_FAILED || !blocking_is_conflict(&error) ||
+            tries == CONFLICT_TRIES)
+            return error;
 }
 
-int blocking_call_until_done(struct blocking *db, const char *sql, uint64_t *ret_number,
-                             struct blocking_error *ret_error)
+/* Calls a procedure if there is a @ret_number. */
+[[gnu::format(printf, 4, 0)]] static int send_write(struct blocking *db, bool until_done,
+                                                    uint64_t *ret_number, const char *format, va_list args)
 {
-    return call(db, sql, true, ret_number, ret_error);
+    char sql[WORKER_SQL_MAX];
+
+    if (blocking_has_failed(db))
+        return db->kept.result;
+    int length = statement_vformat(sql, sizeof sql, format, args);
+    struct blocking_error error = length < 0   ? error_of_errno(length)
+                                  : ret_number ? call(db, sql, until_done, ret_number)
+                                               : exec_with_retries(db, sql);
+
+    error.of_write = true;
+    return record(db, &error, true);
+}
+
+int blocking_call(struct blocking *db, uint64_t *ret_number, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int r = send_write(db, false, ret_number, format, args);
+
+    va_end(args);
+    return r;
+}
+
+int blocking_call_until_done(struct blocking *db, uint64_t *ret_number, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int r = send_write(db, true, ret_number, format, args);
+
+    va_end(args);
+    return r;
+}
+
+int blocking_write(struct blocking *db, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int r = send_write(db, false, NULL, format, args);
+
+    va_end(args);
+    return r;
+}
+
+int blocking_check_replication(struct blocking *db, uint64_t limit_ns)
+{
+    struct worker_result result = {};
+    struct blocking_error error;
+
+    if (blocking_has_failed(db))
+        return db->kept.result;
+    run_operation(db, min_u64(clocks_boot_ns() + limit_ns, db->end_ns), WORKER_LEASE_WRITE, false, "DO 0",
+                  &result, &error);
+    error.of_write = true;
+    return record(db, &error, true);
 }

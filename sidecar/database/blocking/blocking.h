@@ -2,19 +2,26 @@
 /*
  * Blocking database access for the verbs and for file sync; the daemon's loop never uses it. A worker thread
  * runs each statement, and the caller waits for it until a time limit.
+ *
+ * An int is 0, enum blocking_result, or -errno. A function without @ret_error *keeps* its failure in the
+ * connection, as ferror() does, until blocking_take_error(). Meanwhile such a function sends no write. So
+ * nothing is changed on the strength of a read that has failed.
  */
+#include <stdarg.h>
 #include <stdint.h>
 
 #include "database/facts/crash_loop.h"
 #include "database/facts/sightings.h"
 #include "database/link/endpoint.h"
 #include "database/link/worker.h"
-#include "database/sql/request_outcome.h"
+
 #include "database/sql/rows.h"
 #include "database/sql/table.h"
 #include "lease/core/lease.h"
 
 struct blocking_error {
+    int result; /* as it was returned */
+    bool of_write;
     unsigned error;
     enum answer_stage stage;
     enum lease_result outcome; /* REFUSED: nothing was changed; UNKNOWN: a write may be applied */
@@ -60,19 +67,34 @@ enum blocking_result {
 
 struct blocking;
 
-/*
- * Connects to the first suitable endpoint. If there is none, falls back to another endpoint that answers.
- * Returns 0, enum blocking_result, or -errno.
- */
-int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
-                  struct blocking_error *ret_error);
+/* ---------------------------------------------------------------- the connection */
+
+/* Not connected yet: each statement fails. NULL: no memory. */
+struct blocking *blocking_new(void);
 struct blocking *blocking_close(struct blocking *db); /* takes NULL, returns NULL */
 static inline void blocking_closep(struct blocking **db)
 {
     *db = blocking_close(*db);
 }
 
+/*
+ * Replaces the connection by one to the first suitable endpoint. If there is none, falls back to another
+ * endpoint that answers. Only a kept failure survives this.
+ */
+[[nodiscard]] int blocking_connect(struct blocking *db, const struct blocking_config *config);
+void blocking_disconnect(struct blocking *db);
+bool blocking_is_connected(const struct blocking *db); /* a statement that times out disconnects */
+
+/* blocking_new() and blocking_connect(). After a failure, *@ret_db is unchanged. */
+int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
+                  struct blocking_error *ret_error);
+
+/* Sets a new time limit, counted from now. It replaces that of the configuration. */
+void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
 uint64_t blocking_time_left_ns(const struct blocking *db);
+
+/* From now on a read is also repeated after a lock timeout, within the time limit. */
+void blocking_wait_for_locks(struct blocking *db);
 
 /*
  * Loads the local sidecar's record of when the lease row and each heartbeat changed (sightings.h). Later
@@ -86,127 +108,84 @@ const struct worker_facts *blocking_facts(const struct blocking *db);
 const struct dialect *blocking_dialect(const struct blocking *db);
 const char *blocking_endpoint(const struct blocking *db);
 
+/* ---------------------------------------------------------------- for code that handles each error itself */
+
 /* A statement with rows. @causal first waits until the node has applied all earlier commits. */
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
-/*
- * A read that does not wait for earlier commits, and is not repeated after a conflict. Waits at most
- * @limit_ns.
- */
-int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
-                        struct blocking_error *ret_error);
-
-/* From now on a read is also repeated after a lock timeout, within the time limit. */
-void blocking_wait_for_locks(struct blocking *db);
-
-/*
- * A failed read must not count as an empty answer. As with ferror(), the connection remembers the first
- * failure of blocking_query_or_null(), and of a read of the lease, the members or the recent crashes. A
- * missing or denied table, column or procedure (answer_absent()) is no failure. Call this before you use or
- * report what you have read.
- *
- * Returns the result of the failed read. If none has failed, returns BLOCKING_OK and leaves @ret_error alone.
- */
-int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
-/* Like blocking_failed_read(), and clears the failure. For a caller that reports it. */
-int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
-/*
- * While @required is true, a missing or denied table, column or procedure is a failed read, too. Set it
- * around reads that every account may make.
- */
-void blocking_require_objects(struct blocking *db, bool required);
-
-/*
- * A read that does not wait for earlier commits. The caller frees the table. Returns NULL if the schema lacks
- * something that the query names, or if the read has failed. blocking_failed_read() tells the two apart.
- */
-[[gnu::format(printf, 2, 3)]] struct table *blocking_query_or_null(struct blocking *db, const char *format,
-                                                                   ...);
-
-/* Calls a procedure that writes. @ret_number gets the first cell of its answer. */
-int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
-                  struct blocking_error *ret_error);
-
-/*
- * Like blocking_call(), but retries conflicts until the time limit. Use it for a procedure that writes the
- * lease row, where it can conflict with each renewal.
- */
-int blocking_call_until_done(struct blocking *db, const char *sql, uint64_t *ret_number,
-                             struct blocking_error *ret_error);
-
 /* A statement without rows; @ret_changed may be NULL. */
 int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error);
+
+/* ---------------------------------------------------------------- the kept failure */
+
+bool blocking_has_failed(const struct blocking *db);
+
+/* The first kept failure. Without one, the result of the last function below, which may be 0. */
+const struct blocking_error *blocking_error(const struct blocking *db);
+
+/* Returns blocking_error(), and forgets it. The caller reports it, or knows why it does not matter. */
+struct blocking_error blocking_take_error(struct blocking *db);
+
+/* Keeps @error, unless a failure is kept already. */
+void blocking_keep_error(struct blocking *db, const struct blocking_error *error);
+
+/*
+ * Some reads take a missing or denied table, column or procedure (answer_absent()) for an answer, and keep no
+ * failure. While @required is true, they do. Set it around reads that every account may make.
+ */
+void blocking_require_objects(struct blocking *db, bool required);
+
+/* ---------------------------------------------------------------- reads */
+
+/* The caller frees the table. @causal as in blocking_query(). */
+[[nodiscard, gnu::format(printf, 4, 5)]] int blocking_read(struct blocking *db, bool causal,
+                                                           struct table **ret, const char *format, ...);
+[[nodiscard, gnu::format(printf, 4, 0)]] int
+blocking_vread(struct blocking *db, bool causal, struct table **ret, const char *format, va_list args);
+
+/* Not causal. NULL: the schema lacks something that the query names, or blocking_has_failed(). */
+[[gnu::format(printf, 2, 3)]] struct table *blocking_query_or_null(struct blocking *db, const char *format,
+                                                                   ...);
+
+/* For an answer that its reader cannot decode. Keeps and returns BLOCKING_MALFORMED. */
+int blocking_refuse_answer(struct blocking *db);
+
+struct member_rows {
+    struct rows_member *list;
+    size_t count;
+};
+
+void member_rows_deinit(struct member_rows *members);
+
+/*
+ * These take an absent table for an answer: they return its error, but keep no failure. So does the first for
+ * a malformed row (*@ret_found is true then), and for one that the load of a dump has closed. The second
+ * frees what @members had.
+ */
+int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                        bool *ret_found);
+int blocking_read_members(struct blocking *db, bool causal, const char *lease, struct member_rows *members);
+int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                             struct crash_loop *ret);
+
+/* ---------------------------------------------------------------- writes */
+
+/* Calls a procedure. @ret_number gets the first cell of its answer. Repeats it after a few conflicts. */
+[[nodiscard, gnu::format(printf, 3, 4)]] int blocking_call(struct blocking *db, uint64_t *ret_number,
+                                                           const char *format, ...);
+
+/* The same for a procedure that writes the lease row, and so may conflict with each renewal. */
+[[nodiscard, gnu::format(printf, 3, 4)]] int
+blocking_call_until_done(struct blocking *db, uint64_t *ret_number, const char *format, ...);
+
+/* A statement without an answer, which may be repeated. That happens after a few conflicts. */
+[[nodiscard, gnu::format(printf, 2, 3)]] int blocking_write(struct blocking *db, const char *format, ...);
 
 /*
  * Tests whether a lease write through this endpoint would reach the cluster (replication.h). Leaves no rows
  * behind. Needs require_lease_support. Waits at most @limit_ns, because commits may hang. If writes are not
  * replicated, returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
  */
-int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
-
-/* These read and decode the lease row, the members and the recent crashes. The caller frees *ret_members. */
-int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
-                        bool *ret_found, struct blocking_error *ret_error);
-int blocking_read_members(struct blocking *db, bool causal, const char *lease,
-                          struct rows_member **ret_members, size_t *ret_count,
-                          struct blocking_error *ret_error);
-int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
-                             struct crash_loop *ret, struct blocking_error *ret_error);
-/* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
-struct blocking_request_args {
-    enum action action;
-    const char *lease;
-    const char *target; /* for a switchover */
-    uint64_t hold_s;    /* for a hold */
-    uint64_t epoch;     /* for a release: the epoch of the stopped controller */
-    const char *reason; /* for all actions except unhold */
-    bool starts;        /* for a hold: also undo `galera-lease stop` */
-};
-int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
-                            uint64_t *ret_request, struct blocking_error *ret_error);
-/* Did the database refuse a submitted request because the lease is free? */
-bool blocking_request_found_no_holder(int result, const struct blocking_error *error);
-/* Calls @procedure, which is "stop", "start" or "files_off". @reason may be NULL. */
-int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
-                           uint64_t *ret_changed, struct blocking_error *ret_error);
-/* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
-int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
-                           struct blocking_error *ret_error);
-/* Sets a new time limit, counted from now. It replaces the limit of blocking_open(). */
-void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
-/*
- * Reads the state of a request. @ret_claimed_by is "" until a member takes the request, and @ret_outcome
- * until it is finished. They need ROWS_WORD_MAX + 1 and ROWS_TEXT_MAX + 1 bytes. Returns BLOCKING_TIMEOUT
- * after @limit_ns. Returns BLOCKING_MALFORMED also if this node has not applied the request yet.
- */
-int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                          struct request_outcome *ret_outcome, struct blocking_error *ret_error);
-
-/* Who leads after a step-down or switchover. */
-struct blocking_successor {
-    char member[LEASE_NAME_MAX + 1]; /* "": there is no leader yet */
-    uint64_t from_epoch, epoch;
-    bool from_epoch_known; /* also without a leader */
-    bool in_history;       /* the history has the old controller's stop and the new one's start */
-    bool gap_known;        /* ... and gap_ms is valid */
-    uint64_t gap_ms;       /* from stop to start; each host uses its own wall clock */
-    uint64_t downtime_ms;  /* the caller may store the result of blocking_read_downtime() here */
-};
-/*
- * Reads who leads after @request. The query waits at most @limit_ns. A member counts as the leader as soon as
- * its start script (the promote hook) has ended.
- */
-int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
-                            struct blocking_successor *ret, struct blocking_error *ret_error);
-
-/*
- * Reads for how long no controller served during @outage; 0: unknown. It measures as the SQL view `handovers`
- * does, but also works for a restart, and across failed starts.
- */
-int blocking_read_downtime(struct blocking *db, const char *lease, const struct rows_outage *outage,
-                           uint64_t limit_ns, uint64_t *ret_ms, struct blocking_error *ret_error);
-
-/* For the rest of this connection, our procedures record the name @login beside the database account. */
-int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error);
+[[nodiscard]] int blocking_check_replication(struct blocking *db, uint64_t limit_ns);

@@ -1,108 +1,102 @@
-/* The calls of blocking.h that file an operator's request, and follow it. */
+#include "database/blocking/blocking_request.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "database/blocking/blocking.h"
 #include "database/link/answer.h"
 #include "database/sql/shared_time.h"
 #include "database/sql/statement.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/utf8.h"
 
-int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error)
+#define QUOTED_SIZE (4 * ROWS_TEXT_MAX)
+
+/* For a value that no statement may have. */
+static int refuse_value(struct blocking *db, int r)
+{
+    blocking_keep_error(db, &(struct blocking_error){.result = r, .outcome = LEASE_RESULT_REFUSED});
+    return r;
+}
+
+/* Writes @separator and the quoted @text. Writes nothing for NULL. */
+static int quote(struct blocking *db, const char *separator, const char *text, char ret[QUOTED_SIZE])
+{
+    struct strbuf s;
+
+    strbuf_init(&s, ret, QUOTED_SIZE);
+    if (text) {
+        strbuf_add(&s, "%s", separator);
+        statement_add_quoted(&s, text, ROWS_TEXT_MAX);
+    }
+    return statement_end(&s) < 0 ? refuse_value(db, statement_end(&s)) : BLOCKING_OK;
+}
+
+int blocking_set_login(struct blocking *db, const char *login)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    struct strbuf s;
-    char sql[1024];
+    char quoted[QUOTED_SIZE];
 
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "SELECT @galera_lease_login := ");
-    statement_add_quoted(&s, login, ROWS_TEXT_MAX);
-    return statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, &table, ret_error);
+    return quote(db, "", login, quoted)
+               ?: blocking_read(db, false, &table, "SELECT @galera_lease_login := %s", quoted);
 }
 
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
-                            uint64_t *ret_request, struct blocking_error *ret_error)
+                            uint64_t *ret_request)
 {
     const struct action_spec *a = &action_specs[args->action];
-    struct strbuf s;
-    char sql[1024];
+    char reason[QUOTED_SIZE];
 
     if (!rows_name_ok(args->lease) || (a->target && !rows_name_ok(args->target)))
-        return -EINVAL;
-    strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", args->starts ? "start_with_hold" : a->procedure, args->lease);
-    if (a->target)
-        strbuf_add(&s, ", '%s'", args->target);
-    if (a->duration)
-        strbuf_add(&s, ", %" PRIu64, args->hold_s);
-    if (a->epoch)
-        strbuf_add(&s, ", %" PRIu64, args->epoch);
-    if (a->reason) {
-        strbuf_add(&s, ", ");
-        statement_add_quoted(&s, args->reason, ROWS_TEXT_MAX);
-    }
-    strbuf_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
+        return refuse_value(db, -EINVAL);
+    return quote(db, ", ", a->reason ? args->reason ?: "" : NULL, reason)
+               ?: blocking_call(db, ret_request, "CALL galera_lease.%s('%s'%s%s%s%s)",
+                                args->starts ? "start_with_hold" : a->procedure, args->lease,
+                                a->target ? FORMAT(LEASE_NAME_MAX + 8, ", '%s'", args->target) : "",
+                                a->duration ? FORMAT(32, ", %" PRIu64, args->hold_s) : "",
+                                a->epoch ? FORMAT(32, ", %" PRIu64, args->epoch) : "", reason);
 }
 
-bool blocking_request_found_no_holder(int result, const struct blocking_error *error)
+bool blocking_request_found_no_holder(const struct blocking_error *error)
 {
-    return result == BLOCKING_FAILED && error->error == ER_SIGNAL_EXCEPTION &&
-           request_refusal_is_no_holder(error->text);
+    return error->error == ER_SIGNAL_EXCEPTION && request_refusal_is_no_holder(error->text);
 }
 
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
-                           uint64_t *ret_changed, struct blocking_error *ret_error)
+                           uint64_t *ret_changed)
 {
-    struct strbuf s;
-    char sql[1024];
+    char quoted[QUOTED_SIZE];
 
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", procedure, lease);
-    if (reason) {
-        strbuf_add(&s, ", ");
-        statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
-    }
-    strbuf_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s)
-                                 : blocking_call_until_done(db, sql, ret_changed, ret_error);
+    return quote(db, ", ", reason, quoted)
+               ?: blocking_call_until_done(db, ret_changed, "CALL galera_lease.%s('%s'%s)", procedure, lease,
+                                           quoted);
 }
 
-int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
-                           struct blocking_error *ret_error)
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason)
 {
-    struct strbuf s;
-    char sql[1024];
+    char quoted[QUOTED_SIZE];
     uint64_t forgotten;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
-        return -EINVAL;
-    strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
-    statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
-    strbuf_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
+        return refuse_value(db, -EINVAL);
+    return quote(db, "", reason, quoted)
+               ?: blocking_call(db, &forgotten, "CALL galera_lease.forget_member('%s', '%s', %s)", lease,
+                                member, quoted);
 }
 
-int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                          struct request_outcome *ret_outcome, struct blocking_error *ret_error)
+int blocking_read_request(struct blocking *db, uint64_t request, struct request_state *ret)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    char sql[512];
+    int r =
+        blocking_read(db, false, &table,
+                      "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64, request);
 
-    snprintf(sql, sizeof sql, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64,
-             request);
-    int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
-    if (r != BLOCKING_OK)
-        return r;
-    if (table->rows != 1)
-        return BLOCKING_MALFORMED;
-    utf8_copy(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
-    *ret_outcome = request_outcome_decode(table_text(table, 0, 1));
-    return BLOCKING_OK;
+    ret->found = table && table->rows == 1;
+    utf8_copy(ret->claimed_by, sizeof ret->claimed_by, table_text(table, 0, 0));
+    ret->outcome = request_outcome_decode(table_text(table, 0, 1));
+    return r;
 }
 
 /* Append only `=` conditions, or the subquery cannot use the whole index on (lease, what, epoch). */
@@ -125,15 +119,13 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     "LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "       \
     "AND m.epoch_seen >= l.epoch WHERE r.id = %" PRIu64
 
-int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
-                            struct blocking_successor *ret, struct blocking_error *ret_error)
+int blocking_read_successor(struct blocking *db, uint64_t request, struct blocking_successor *ret)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    char sql[sizeof SUCCESSOR_SQL + 64];
 
     *ret = (struct blocking_successor){};
-    snprintf(sql, sizeof sql, SUCCESSOR_SQL, request);
-    int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
+    int r = blocking_read(db, false, &table, SUCCESSOR_SQL, request);
+
     if (r != BLOCKING_OK || table->rows == 0)
         return r;
     const char *member = table_text(table, 0, 0);
@@ -142,7 +134,7 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
     if (!table_cell(table, 0, 0))
         return BLOCKING_OK;
     if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch) || !ret->from_epoch_known)
-        return BLOCKING_MALFORMED;
+        return blocking_refuse_answer(db);
     snprintf(ret->member, sizeof ret->member, "%s", member);
     ret->in_history = table_cell(table, 0, 2) != NULL;
     ret->gap_known = table_u64(table, 0, 2, &ret->gap_ms);
@@ -168,16 +160,15 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
     "SELECT GREATEST(1, ROUND(TIMESTAMPDIFF(MICROSECOND, " DOWN_AT_SQL ", " UP_AT_SQL ") / 10000)) * 10"
 
 int blocking_read_downtime(struct blocking *db, const char *lease, const struct rows_outage *o,
-                           uint64_t limit_ns, uint64_t *ret_ms, struct blocking_error *ret_error)
+                           uint64_t *ret_ms)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    char sql[sizeof DOWNTIME_SQL + 512];
 
     *ret_ms = 0;
     if (!rows_name_ok(lease) || !rows_name_ok(o->from) || !rows_name_ok(o->to))
-        return -EINVAL;
-    snprintf(sql, sizeof sql, DOWNTIME_SQL, lease, o->from_epoch, o->from, lease, o->to_epoch, o->to);
-    int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
+        return refuse_value(db, -EINVAL);
+    int r = blocking_read(db, false, &table, DOWNTIME_SQL, lease, o->from_epoch, o->from, lease, o->to_epoch,
+                          o->to);
 
     if (r == BLOCKING_OK)
         table_u64(table, 0, 0, ret_ms);

@@ -8,7 +8,7 @@
 #include "database/blocking/blocking.h"
 #include "database/link/cluster_uuid.h"
 
-/* The uuid that init accepted last; "": none, or the read failed (blocking_failed_read()). */
+/* The uuid that init accepted last; "": none, or the read failed (blocking_has_failed()). */
 void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_UUID_SIZE]);
 
 /* True if the server is in the accepted cluster, or in no cluster. Then init need not store a uuid. */

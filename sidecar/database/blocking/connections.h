@@ -10,7 +10,7 @@ struct connections {
 
 /*
  * Estimates them from the running members, as if @new_leases were added. If the account @user has more
- * connections open, it takes that number. Valid only if blocking_failed_read() reports no failure afterwards.
+ * connections open, it takes that number. Valid only if blocking_has_failed() is false afterwards.
  */
 struct connections connections_read(struct blocking *db, const char *user, unsigned new_leases);
 

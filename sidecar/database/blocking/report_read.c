@@ -1,6 +1,5 @@
 #include "database/blocking/report_read.h"
 
-#include <poll.h>
 #include <string.h>
 
 #include "database/sql/pulse.h"
@@ -10,9 +9,10 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
-#define SAMPLE_PAUSE_MS 200
-#define WATCH_PAUSE_MS  100
+#define SAMPLE_PAUSE_NS (200 * NS_PER_MS)
+#define WATCH_PAUSE_NS  (100 * NS_PER_MS)
 
 /*
  * The ages in ms of the last renewal, the newest heartbeat and the last pulse. If the clock was set back, the
@@ -68,22 +68,20 @@ static bool node_blocked(struct blocking *db)
 
     if (first.waiting == 0)
         return false;
-    poll(NULL, 0, SAMPLE_PAUSE_MS);
+    wait_pause(SAMPLE_PAUSE_NS);
     return freshness_backlog_persists(first, read_backlog(db));
 }
 
 /* Corrects the ages by when we saw the rows change: the timestamps may come from other nodes' clocks. */
 static struct freshness_ages correct_ages(struct blocking *db, const char *lease, struct freshness_ages ages)
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
     uint64_t newest_ms = FRESHNESS_NEVER;
-    size_t count = 0;
 
-    blocking_read_members(db, false, lease, &members, &count, &error);
-    for (size_t i = 0; i < count; i++)
-        if (!rows_member_has_role(&members[i], "ended"))
-            newest_ms = min_u64(newest_ms, members[i].seen_ms);
+    blocking_read_members(db, false, lease, &members);
+    for (size_t i = 0; i < members.count; i++)
+        if (!rows_member_has_role(&members.list[i], "ended"))
+            newest_ms = min_u64(newest_ms, members.list[i].seen_ms);
     if (newest_ms != FRESHNESS_NEVER)
         ages.heartbeat_ms = newest_ms;
     if (ages.renewal_ms != FRESHNESS_NEVER)
@@ -111,29 +109,23 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
 
 static bool has_unwatched_member(struct blocking *db, const char *lease)
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error;
-    size_t count = 0;
+    _cleanup_(member_rows_deinit) struct member_rows members = {};
 
-    blocking_read_members(db, false, lease, &members, &count, &error);
-    for (size_t i = 0; i < count; i++)
-        if (members[i].pace == ROWS_PACE_UNKNOWN)
+    blocking_read_members(db, false, lease, &members);
+    for (size_t i = 0; i < members.count; i++)
+        if (members.list[i].pace == ROWS_PACE_UNKNOWN)
             return true;
     return false;
 }
 
 bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns)
 {
-    uint64_t end_ns = clocks_boot_ns() + limit_ns;
-    bool waited = false;
+    const struct wait wait = wait_for(limit_ns, WATCH_PAUSE_NS);
+    bool waited = false, found;
+    struct lease_row row;
 
-    while (clocks_boot_ns() < end_ns && has_unwatched_member(db, lease)) {
-        struct blocking_error error;
-        struct lease_row row;
-        bool found;
-
-        poll(NULL, 0, WATCH_PAUSE_MS);
-        blocking_read_lease(db, false, lease, &row, &found, &error); /* records whether the row has changed */
+    while (!wait_is_over(&wait) && has_unwatched_member(db, lease) && wait_again(&wait)) {
+        blocking_read_lease(db, false, lease, &row, &found); /* records whether the row has changed */
         waited = true;
     }
     return waited;
@@ -143,13 +135,13 @@ struct freshness freshness_read_watched(struct blocking *db, const char *lease, 
                                         uint64_t ttl_ms, uint64_t limit_ns)
 {
     struct freshness freshness = freshness_read(db, lease, row, ttl_ms);
-    struct blocking_error error;
+
     bool found;
 
     /* Stale rows mean that writes do not arrive, so it is useless to wait for heartbeats. */
     if (freshness.stale_ms > 0 || !freshness_watch(db, lease, limit_ns))
         return freshness;
-    blocking_read_lease(db, false, lease, row, &found, &error);
+    blocking_read_lease(db, false, lease, row, &found);
     return freshness_read(db, lease, row, ttl_ms);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Reads the facts for the report on a lease (sidecar/report). No read waits for the cluster, so all of them
- * answer during a write stall. Their results are valid only if blocking_failed_read() has no error
+ * answer during a write stall. Their results are valid only if blocking_has_failed() is false
  * afterwards.
  */
 #include "database/blocking/blocking.h"

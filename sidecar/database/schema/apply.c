@@ -66,12 +66,11 @@ static int install_log_less(struct schema_work *w)
 static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
     struct lease_row row = {};
-    struct blocking_error error;
+
     bool found = !plan->lease;
 
-    return found ||
-           (blocking_read_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED &&
-            found && (row.epoch_table != 0 || row.version.epoch == 0));
+    return found || (blocking_read_lease(sink->db, false, plan->lease, &row, &found) != BLOCKING_FAILED &&
+                     found && (row.epoch_table != 0 || row.version.epoch == 0));
 }
 
 /* R8.7: without its mark, a lease would not notice the load of a dump. add_lease sets it. */

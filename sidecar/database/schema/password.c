@@ -226,7 +226,7 @@ void schema_password_others_warn(const struct sink *sink, const struct schema_pl
     _cleanup_(table_freep) struct table *t = read_accounts(sink, &plan->sidecar);
     char host[256], plugin[64];
 
-    if (!t && plan->change_logins && blocking_failed_read(sink->db, sink->error) == BLOCKING_OK)
+    if (!t && plan->change_logins && !blocking_has_failed(sink->db))
         sink_warn(sink,
                   "this administrator may not read the database mysql. If the sidecars have accounts for "
                   "other hosts, these keep the old password\n"

@@ -3,7 +3,7 @@
  * Finds signs of an asynchronous replica. One that filters by table skips our CREATE DATABASE, but not our
  * routines, and stops at the first of them (R29).
  *
- * A result is valid only if blocking_failed_read() reports no failed query afterwards.
+ * A result is valid only if blocking_has_failed() is false afterwards.
  */
 #include <stdio.h>
 

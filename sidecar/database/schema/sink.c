@@ -53,8 +53,9 @@ bool sink_finds(const struct sink *sink, const char *query)
 
 int sink_require_reads(struct sink *sink)
 {
-    if (blocking_failed_read(sink->db, sink->error) == BLOCKING_OK)
+    if (!blocking_has_failed(sink->db))
         return 0;
+    *sink->error = *blocking_error(sink->db);
     strcpy(sink->step, "a query for what exists already");
     return SCHEMA_FAILED;
 }

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "fixture.h"
+#include "util/cleanup.h"
 
 /* A missing schema is not the endpoint's fault, so the client does not reconnect for each read. */
 static void test_missing_table_causes_no_switch(void **state)
@@ -47,6 +48,23 @@ static void test_queries_after_a_timeout_repeat_its_error(void **state)
     assert_true(error.error == CR_SERVER_LOST && error.outcome == LEASE_RESULT_REFUSED);
     assert_string_equal(error.endpoint, root_endpoint.text);
     blocking_close(db);
+}
+
+static void test_no_write_follows_an_unreported_failure(void **state)
+{
+    struct blocking_error error;
+    _cleanup_(blocking_closep) struct blocking *db = open_as("root", NULL, true, &error);
+    _cleanup_(table_freep) struct table *before = NULL, *after = NULL;
+    (void)state;
+
+    assert_null(blocking_query_or_null(db, "SELECT (SELECT 1 UNION SELECT 2)"));
+    assert_int_equal(blocking_write(db, "SET @written = 1"), BLOCKING_FAILED);
+    assert_int_equal(blocking_take_error(db).error, ER_SUBQUERY_NO_1_ROW);
+    assert_int_equal(blocking_read(db, false, &before, "SELECT @written"), BLOCKING_OK);
+    assert_null(table_cell(before, 0, 0));
+    assert_int_equal(blocking_write(db, "SET @written = 1"), BLOCKING_OK);
+    assert_int_equal(blocking_read(db, false, &after, "SELECT @written"), BLOCKING_OK);
+    assert_true(table_equals(after, 0, 0, "1"));
 }
 
 /* An open connection proves that the server has not restarted, so its known uptime grows. */
@@ -317,6 +335,7 @@ int db_live_connection(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_missing_table_causes_no_switch),
         cmocka_unit_test(test_queries_after_a_timeout_repeat_its_error),
+        cmocka_unit_test(test_no_write_follows_an_unreported_failure),
         cmocka_unit_test(test_uptime_grows_only_while_connected),
         cmocka_unit_test(test_cancel_ends_a_blocked_call),
         cmocka_unit_test(test_cancelled_statement_moves_to_the_spare),

@@ -38,7 +38,7 @@ static uint64_t read_pulse(struct blocking *db)
     struct lease_row row;
     bool found;
 
-    assert_int_equal(blocking_read_lease(db, false, "pulsing", &row, &found, &error), BLOCKING_OK);
+    assert_int_equal(blocking_read_lease(db, false, "pulsing", &row, &found), BLOCKING_OK);
     assert_true(found && row.pulse != 0);
     return row.pulse;
 }

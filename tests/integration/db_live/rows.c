@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "database/blocking/blocking_request.h"
 #include "fixture.h"
 
 static void write_expect(struct client *client, struct answers *answers, enum lease_write kind,
@@ -38,11 +39,12 @@ static bool refusal_finds_no_holder(void)
     struct blocking_error error;
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request;
-    int r = blocking_submit_request(op, &args, &request, &error);
+    int r = blocking_submit_request(op, &args, &request);
 
+    error = blocking_take_error(op);
     blocking_close(op);
     assert_int_equal(r, BLOCKING_FAILED);
-    return blocking_request_found_no_holder(r, &error);
+    return blocking_request_found_no_holder(&error);
 }
 
 static void test_write_applies_only_to_the_expected_version(void **state)
@@ -94,7 +96,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
                                              &(struct blocking_request_args){.action = ACTION_STEP_DOWN,
                                                                              .lease = "cmon",
                                                                              .reason = "it's time"},
-                                             &request, &error),
+                                             &request),
                      BLOCKING_OK);
     assert_int_equal(client_read_requests(client, false), 0);
     wait_answer(client, &answers);
@@ -119,12 +121,10 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.outcome == LEASE_RESULT_OK && answers.last.request_count == 0);
-    char claimed[ROWS_WORD_MAX + 1];
-    struct request_outcome outcome;
-    assert_int_equal(blocking_read_outcome(op, request, LEASE_NS_PER_S, claimed, &outcome, &error),
-                     BLOCKING_OK);
-    assert_string_equal(claimed, "n1");
-    assert_string_equal(outcome.text, "done");
+    struct request_state row;
+    assert_int_equal(blocking_read_request(op, request, &row), BLOCKING_OK);
+    assert_string_equal(row.claimed_by, "n1");
+    assert_string_equal(row.outcome.text, "done");
     blocking_close(op);
     assert_int_equal(client_send_event(client, &acquired), 0);
     wait_answer(client, &answers);

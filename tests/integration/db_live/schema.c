@@ -33,9 +33,9 @@ static void test_init_is_repeatable(void **state)
     assert_true(blocking_facts(db)->instance != 0 && blocking_facts(db)->primary);
     struct lease_row row;
     bool found = false;
-    assert_int_equal(blocking_read_lease(db, false, "cmon", &row, &found, &error), BLOCKING_OK);
+    assert_int_equal(blocking_read_lease(db, false, "cmon", &row, &found), BLOCKING_OK);
     assert_true(found && row.state == LEASE_ROW_FREE && row.ttl_ms == 20000 && row.epoch_table == 0);
-    assert_int_equal(blocking_read_lease(db, false, "other", &row, &found, &error), BLOCKING_OK);
+    assert_int_equal(blocking_read_lease(db, false, "other", &row, &found), BLOCKING_OK);
     assert_false(found);
     blocking_close(db);
     assert_null(open_as("sc", "wrong", true, &error));

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/database_error.h"
 #include "cli/cli.h"
 #include "fixture.h"
 #include "util/macro.h"
@@ -128,9 +129,9 @@ static void test_database_errors_map_to_exit_codes(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        struct blocking_error error = {.non_primary = cases[i].non_primary};
+        struct blocking_error error = {.result = cases[i].result, .non_primary = cases[i].non_primary};
 
-        assert_int_equal(session_print_error("test, ignoring", cases[i].result, &error), cases[i].code);
+        assert_int_equal(database_error_print("test, ignoring", &error), cases[i].code);
     }
 }
 
@@ -141,11 +142,12 @@ static void test_missing_schema_suggests_init(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
-        struct blocking_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
+        struct blocking_error error = {
+            .result = BLOCKING_FAILED, .error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
         int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        session_print_error("cannot read the lease", BLOCKING_FAILED, &error);
+        database_error_print("cannot read the lease", &error);
         dup2(saved_stderr, STDERR_FILENO);
         close(saved_stderr);
         read_and_close(fd, err, sizeof err);
@@ -172,11 +174,12 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        struct blocking_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
+        struct blocking_error error = {
+            .result = BLOCKING_UNREACHABLE, .error = rows[i].error, .endpoint = "h:1", .text = "text"};
         int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        assert_int_equal(session_print_connect_error(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
+        assert_int_equal(database_error_print_login(&error), CLI_UNREACHABLE);
         dup2(saved_stderr, STDERR_FILENO);
         close(saved_stderr);
         read_and_close(fd, err, sizeof err);

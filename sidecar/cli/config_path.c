@@ -1,0 +1,51 @@
+#include "cli/config_path.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/strbuf.h"
+
+void config_path_find_default(char ret[CONFIG_PATH_MAX])
+{
+    _cleanup_(globfree) glob_t found = {};
+    bool is_unique = fsio_glob(ADVICE_CONFIG_DIR, "*.conf", 0, &found) == 0 && found.gl_pathc == 1 &&
+                     strlen(found.gl_pathv[0]) < CONFIG_PATH_MAX;
+
+    strcpy(ret, is_unique ? found.gl_pathv[0] : "");
+}
+
+/* Like glob(), but a missing directory is an empty one. */
+static int find_configs(glob_t *ret)
+{
+    int r = glob(ADVICE_CONFIG_DIR "*.conf", GLOB_ERR, NULL, ret);
+
+    return r == GLOB_ABORTED && errno == ENOENT ? GLOB_NOMATCH : r;
+}
+
+void config_path_print_missing(const char *verb)
+{
+    _cleanup_(globfree) glob_t found = {};
+    char names[768] = "", name[CONFIG_PATH_MAX];
+    int r = find_configs(&found);
+
+    if (r == GLOB_NOMATCH) {
+        output_message(verb, "no lease is set up in " ADVICE_CONFIG_DIR "\n"
+                             "give --config FILE, or see how to set one up: galera-lease enable --help");
+        return;
+    }
+    for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
+        if (advice_lease_of_config(found.gl_pathv[i], name, sizeof name))
+            strbuf_append_item(names, sizeof names, name);
+    output_message(verb, "which lease? give --config FILE or --lease NAME. %s%s",
+                   r == 0 ? "This host has: " : ADVICE_CONFIG_DIR " cannot be read", names);
+}
+
+bool config_path_is_of_new_lease(const struct cli_options *o, char ret_name[CONFIG_PATH_MAX])
+{
+    return advice_lease_of_config(o->config_path, ret_name, CONFIG_PATH_MAX) &&
+           access(o->config_path, F_OK) < 0 && errno == ENOENT;
+}
