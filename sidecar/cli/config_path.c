@@ -1,11 +1,9 @@
 #include "cli/config_path.h"
 
 #include <errno.h>
-#include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/strbuf.h"
 
@@ -48,4 +46,22 @@ bool config_path_is_of_new_lease(const struct cli_options *o, char ret_name[CONF
 {
     return advice_lease_of_config(o->config_path, ret_name, CONFIG_PATH_MAX) &&
            access(o->config_path, F_OK) < 0 && errno == ENOENT;
+}
+
+bool other_lease_next(struct other_lease *other)
+{
+    if (other->next == 0)
+        fsio_glob(ADVICE_CONFIG_DIR, "*.conf", 0, &other->found);
+    do {
+        if (other->next >= other->found.gl_pathc)
+            return false;
+        other->path = other->found.gl_pathv[other->next++];
+    } while (strcmp(other->path, other->own_path) == 0);
+    other->is_valid = config_load_any(other->path, NULL, &other->config, NULL) == 0;
+    return true;
+}
+
+void other_lease_deinit(struct other_lease *other)
+{
+    globfree(&other->found);
 }

@@ -1,6 +1,9 @@
 #pragma once
 /* Where this host's leases have their configurations. */
+#include <glob.h>
+
 #include "cli/cli.h"
+#include "util/cleanup.h"
 
 /* The configuration without --config and --lease: the only one in /etc/galera-lease. Otherwise empty. */
 void config_path_find_default(char ret[CONFIG_PATH_MAX]);
@@ -10,3 +13,26 @@ void config_path_print_missing(const char *verb);
 
 /* True if the options name a lease that has no configuration yet. */
 bool config_path_is_of_new_lease(const struct cli_options *options, char ret_name[CONFIG_PATH_MAX]);
+
+/* ---------------------------------------------------------------- the other leases */
+
+struct other_lease {
+    const char *path;
+    struct config
+        config; /* of a faulty file: what could be read. It still reserves its units and addresses */
+    bool is_valid;
+
+    const char *own_path;
+    glob_t found;
+    size_t next;
+};
+
+bool other_lease_next(struct other_lease *other);
+void other_lease_deinit(struct other_lease *other);
+
+/* Loads each configuration of this host but the one at @except. */
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @other
+#define OTHER_LEASE_FOREACH(other, except)                                                                   \
+    for (_cleanup_(other_lease_deinit) struct other_lease other = {.own_path = (except)};                    \
+         other_lease_next(&other);)
+// NOLINTEND(bugprone-macro-parentheses)

@@ -97,7 +97,7 @@ int session_load_with_errors(struct session *s, bool verify_hooks, struct config
 
 int session_load(struct session *s, bool verify_hooks)
 {
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
     return session_load_with_errors(s, verify_hooks, &errors);
 }

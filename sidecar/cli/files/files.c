@@ -6,6 +6,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "cli/config_path.h"
 #include "cli/service.h"
 #include "config/sandbox.h"
 #include "database/sql/node_sql.h"
@@ -292,23 +293,15 @@ const char *files_find_overlap(const struct config *c, const char *path)
 
 static int verify_other_leases(const struct config *c)
 {
-    static struct config other;
-    static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {};
-
-    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
-        if (strcmp(found.gl_pathv[i], c->file) == 0)
-            continue;
-        config_load(found.gl_pathv[i], NULL, &other, &errors);
-        for (size_t k = 0; k < other.sync.count; k++) {
-            const char *path = files_find_overlap(c, other.sync.text[k]);
+    OTHER_LEASE_FOREACH (other, c->file) {
+        for (size_t k = 0; k < other.config.sync.count; k++) {
+            const char *path = files_find_overlap(c, other.config.sync.text[k]);
 
             if (path)
                 return output_fail(CLI_USAGE,
                                    "%s overlaps %s, which %s syncs: the two leases would overwrite each "
                                    "other's files. " UNCHANGED,
-                                   path, other.sync.text[k], found.gl_pathv[i]);
+                                   path, other.config.sync.text[k], other.path);
         }
     }
     return CLI_OK;

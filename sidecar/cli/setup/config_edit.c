@@ -40,7 +40,7 @@ static void print_whole_lines(FILE *f, const char *text)
 
 bool config_edit_is_default(const struct config *c, const struct option_row *o)
 {
-    static struct config defaults;
+    struct config defaults = {};
 
     config_set_fixed_defaults(&defaults);
     return config_option_digest(c, o) == config_option_digest(&defaults, o);

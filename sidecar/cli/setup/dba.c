@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/config_path.h"
 #include "cli/service.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/setup.h"
@@ -136,15 +137,10 @@ void dba_narrow_script(const struct session *s, struct schema_plan *plan)
 {
     const struct cli_options *o = s->options;
     const struct config *c = s->config;
-    static struct config other;
-    static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {};
 
-    if (o->change_password || o->accept_cluster || (c->file[0] && narrow_by(o, c, plan)) ||
-        fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0)
+    if (o->change_password || o->accept_cluster || (c->file[0] && narrow_by(o, c, plan)))
         return;
-    for (size_t i = 0; i < found.gl_pathc; i++)
-        if (strcmp(found.gl_pathv[i], c->file) != 0 &&
-            config_load_any(found.gl_pathv[i], NULL, &other, &errors) == 0 && narrow_by(o, &other, plan))
+    OTHER_LEASE_FOREACH (other, c->file)
+        if (other.is_valid && narrow_by(o, &other.config, plan))
             return;
 }

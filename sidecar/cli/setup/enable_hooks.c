@@ -315,7 +315,7 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
  */
 static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
 {
-    static struct config without_pid_file;
+    struct config without_pid_file;
     char reason[PROBLEM_TEXT_SIZE];
 
     without_pid_file = *h->config;

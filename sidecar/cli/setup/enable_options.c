@@ -259,17 +259,16 @@ static void record_edit(struct enable_config *e, const struct option_row *o, cha
     e->text = text;
 }
 
-/* Prints the errors of the edited text. Returns its configuration, or NULL. */
-static const struct config *load_edited(const struct enable_config *e)
+/* Prints the errors of the edited text. */
+static bool load_edited(const struct enable_config *e, struct config *ret)
 {
-    static struct config_errors errors;
-    static struct config loaded;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
-    if (e->text && config_edit_load(e->text, e->config->file, &loaded, &errors) == 0)
-        return &loaded;
+    if (e->text && config_edit_load(e->text, e->config->file, ret, &errors) == 0)
+        return true;
     for (size_t i = 0; i < errors.count; i++)
         fprintf(stderr, "%s\n", errors.list[i]);
-    return NULL;
+    return false;
 }
 
 static int append_entries(struct enable_config *e, const struct option_row *o)
@@ -335,13 +334,13 @@ static int append_endpoints(struct enable_config *e)
     if (added->count == 0)
         return CLI_OK;
     record_edit(e, o, e->text ? config_edit_append(e->text, o->name, added) : NULL);
-    const struct config *loaded = load_edited(e);
+    struct config loaded;
 
-    if (!loaded)
+    if (!load_edited(e, &loaded))
         return refuse_flag(c, o);
-    memcpy(c->endpoints, loaded->endpoints, sizeof c->endpoints);
-    c->endpoint_count = loaded->endpoint_count;
-    c->needs_no_node = loaded->needs_no_node;
+    memcpy(c->endpoints, loaded.endpoints, sizeof c->endpoints);
+    c->endpoint_count = loaded.endpoint_count;
+    c->needs_no_node = loaded.needs_no_node;
     return CLI_OK;
 }
 
@@ -375,24 +374,26 @@ static int replace_value(struct enable_config *e, const struct option_row *o)
     record_edit(e, o, e->text ? config_edit_remove(e->text, o->name) : NULL);
     if (e->text && !config_edit_is_default(given, o))
         record_edit(e, o, config_edit_add(e->text, given, o));
-    const struct config *loaded = load_edited(e);
+    struct config loaded;
+    bool is_loaded = load_edited(e, &loaded);
 
-    if (e->text && !loaded)
+    if (e->text && !is_loaded)
         return output_verb_fail(CLI_USAGE, "enable", "--%s %s is refused. " UNCHANGED, o->flag.name,
                                 text_of(e->options, o));
-    if (!loaded || !is_same(given, loaded, o)) /* an included file may set it */
+    if (!is_loaded || !is_same(given, &loaded, o)) /* an included file may set it */
         return refuse_flag(e->config, o);
     memcpy(config_field(e->config, o), option_value(given, o), o->size);
-    e->config->timing = loaded->timing; /* other times may derive from it */
+    e->config->timing = loaded.timing; /* other times may derive from it */
     return CLI_OK;
 }
 
 static bool text_gives_config(const struct enable_config *e)
 {
-    const struct config *loaded = load_edited(e);
+    struct config loaded;
+    bool is_loaded = load_edited(e, &loaded);
 
     OPTION_FOREACH (o)
-        if (!loaded || !is_same(loaded, e->config, o))
+        if (!is_loaded || !is_same(&loaded, e->config, o))
             return false;
     return true;
 }
@@ -445,8 +446,7 @@ int enable_config_edit(struct enable_config *e)
 
 void enable_config_try_set(struct enable_config *e, const char *name, const char *value)
 {
-    static struct config_errors errors;
-    static struct config wanted, loaded;
+    struct config wanted = {}, loaded;
     const struct option_row *o = option_find(name);
     _cleanup_(freep) char *without = e->text ? config_edit_remove(e->text, name) : NULL;
 
@@ -454,7 +454,7 @@ void enable_config_try_set(struct enable_config *e, const char *name, const char
     _cleanup_(freep) char *text = without ? config_edit_add(without, &wanted, o) : NULL;
 
     if (!text || access(e->config->file, W_OK) < 0 ||
-        config_edit_load(text, e->config->file, &loaded, &errors) != 0 || !is_same(&wanted, &loaded, o))
+        config_edit_load(text, e->config->file, &loaded, NULL) != 0 || !is_same(&wanted, &loaded, o))
         return;
     memcpy(config_field(e->config, o), option_value(&wanted, o), o->size);
     record_edit(e, o, steal_ptr(text));

@@ -214,9 +214,12 @@ static bool record_refusal(const struct config *c, const struct config_changes *
     struct config_refusal refusal = {};
 
     strcpy(refusal.options, changes->need_setup);
-    for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++)
-        if (floating_ip_setup_find_other_lease(c, &ip->address))
+    for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++) {
+        _cleanup_(freep) char *other = floating_ip_setup_find_other_lease(c, &ip->address);
+
+        if (other)
             wordlist_add(refusal.reserved, sizeof refusal.reserved, ADDRESS_TEXT(&ip->address));
+    }
     int r = config_refusal_save(c, &refusal);
 
     if (r < 0)
@@ -240,8 +243,8 @@ static bool sidecar_is_root(pid_t sidecar)
 
 int enable_reload_serve(const struct cli_options *o, struct enable_reload *r, plan_fn prepare, void *context)
 {
-    static struct config_errors errors;
-    static struct config config;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
+    struct config config;
     struct config_changes changes;
     const char *file = basename(o->config_path), *suffix = strrchr(file, '.');
 

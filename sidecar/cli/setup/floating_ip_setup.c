@@ -2,12 +2,14 @@
 
 #include <string.h>
 
+#include "cli/config_path.h"
 #include "cli/inspect/local_status.h"
 #include "config/running.h"
 #include "optional/address/neighbour.h"
 #include "optional/address/owned.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/wait.h"
 #include "util/wordlist.h"
@@ -99,22 +101,13 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct session *r
     return CLI_OK;
 }
 
-const char *floating_ip_setup_find_other_lease(const struct config *c, const struct address *address)
+char *floating_ip_setup_find_other_lease(const struct config *c, const struct address *address)
 {
-    static struct config other;
-    static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {};
+    OTHER_LEASE_FOREACH (other, c->file) {
+        const struct floating_ip_list taken = config_floating_ips(&other.config.floating_ip);
 
-    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
-        config_load(found.gl_pathv[i], NULL, &other,
-                    &errors); /* ignore errors: a faulty file still reserves its addresses */
-        if (strcmp(found.gl_pathv[i], c->file) == 0 || strcmp(other.name, c->name) == 0)
-            continue;
-        const struct floating_ip_list taken = config_floating_ips(&other.floating_ip);
-
-        if (floating_ip_find(&taken, address))
-            return other.file;
+        if (strcmp(other.config.name, c->name) != 0 && floating_ip_find(&taken, address))
+            return heap_format("%s", other.path);
     }
     return NULL;
 }
@@ -122,7 +115,7 @@ const char *floating_ip_setup_find_other_lease(const struct config *c, const str
 static int refuse_if_of_other_lease(const struct config *c, const struct floating_ip_list *ips)
 {
     for (const struct floating_ip *ip = ips->list; ip < ips->list + ips->count; ip++) {
-        const char *file = floating_ip_setup_find_other_lease(c, &ip->address);
+        _cleanup_(freep) char *file = floating_ip_setup_find_other_lease(c, &ip->address);
 
         if (file)
             return output_fail(

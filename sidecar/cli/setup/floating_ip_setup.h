@@ -21,8 +21,8 @@ struct floating_ip_setup {
  */
 int floating_ip_setup_verify(struct floating_ip_setup *setup, struct session *reader, bool is_new);
 
-/* The file of another lease on this host that has @address, until the next call; NULL: none. */
-const char *floating_ip_setup_find_other_lease(const struct config *config, const struct address *address);
+/* The file of another lease on this host that has @address. The caller frees it. NULL: none. */
+char *floating_ip_setup_find_other_lease(const struct config *config, const struct address *address);
 
 /* Plan this after the sidecar's reload, and before its start. */
 void floating_ip_setup_plan_takeover(struct plan *plan, struct floating_ip_setup *setup);

@@ -276,7 +276,7 @@ static int install_config(void *context)
 /* Loads the configuration from @text. The rest of the plan needs it, but the file is not written yet. */
 static int load_planned_config(const struct first_host *f, const char *text)
 {
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
     int r = config_edit_load(text, f->admin->options->config_path, f->admin->config, &errors);
 
     if (r < 0)

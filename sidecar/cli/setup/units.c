@@ -6,6 +6,7 @@
 #include <glob.h>
 #include <string.h>
 
+#include "cli/config_path.h"
 #include "cli/service.h"
 #include "controller/systemd/drop_in.h"
 #include "controller/systemd/inspect.h"
@@ -137,19 +138,11 @@ int units_verify_configured(const struct config *c, struct units *units, bool qu
 const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
                                               char ret_path[CONFIG_PATH_MAX])
 {
-    static struct config c;
-    static struct config_errors errors;
-    _cleanup_(globfree) glob_t found = {};
-
-    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
-        if (strcmp(found.gl_pathv[i], except) == 0)
-            continue;
-        config_load(found.gl_pathv[i], NULL, &c, &errors);
+    OTHER_LEASE_FOREACH (other, except) {
         UNIT_SET_FOREACH (u, &units->set)
             WORDLIST_FOREACH (name, u->names)
-                if (unit_name_is_listed(c.controller_unit, name.word)) {
-                    snprintf(ret_path, CONFIG_PATH_MAX, "%s", found.gl_pathv[i]);
+                if (unit_name_is_listed(other.config.controller_unit, name.word)) {
+                    snprintf(ret_path, CONFIG_PATH_MAX, "%s", other.path);
                     return u;
                 }
     }

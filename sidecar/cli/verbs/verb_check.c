@@ -155,7 +155,7 @@ static int print_result(const struct cli_options *o, const char *lease, const st
 /* Finds errors in the file itself. Any such error makes the whole configuration unusable. */
 static bool read_config(const struct cli_options *o, struct config *c, struct findings *f)
 {
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
     if (config_load(o->config_path, NULL, c, &errors) == 0) {
         advice_set_user(c->user);
@@ -175,7 +175,7 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
 static void check_hook_configs(const struct config *c, struct findings *f)
 {
     static const char unreadable[] = "Permission denied";
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
     hook_lint_test_configs(c, &errors);
     for (size_t i = 0; i < errors.nonfatal_count; i++)
@@ -219,8 +219,8 @@ static void lint_hooks(const struct config *c, struct findings *f)
 /* Hooks, password file, certificates: as this user sees them. */
 static void check_files(const struct cli_options *o, const struct config *c, struct findings *f)
 {
-    static struct config_errors errors;
-    static struct config verified;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
+    struct config verified;
 
     if (config_load(o->config_path, hook_verify, &verified, &errors) == 0 && errors.nonfatal_count == 0)
         findings_add(f, FINDING_OK, "config", c->file, NULL,

@@ -131,7 +131,7 @@ static void announce_restart(const struct config *c)
 static int verify_config(struct session *s)
 {
     const struct cli_options *o = s->options;
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
     const struct config *c = s->config;
     int r = session_load_with_errors(s, true, &errors);
@@ -162,7 +162,7 @@ static int verify_config(struct session *s)
  */
 static int print_config(struct session *s)
 {
-    static struct config_errors errors;
+    _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
     int r = session_load_with_errors(s, false, &errors);
 

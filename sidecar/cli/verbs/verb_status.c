@@ -40,10 +40,10 @@ static int find_run_dir(struct session *s)
 {
     const struct cli_options *o = s->options;
     struct config *c = s->config;
-    static struct config_errors errors;
+
     char lease[CONFIG_PATH_MAX];
 
-    if (config_load(o->config_path, NULL, c, &errors) == 0)
+    if (config_load(o->config_path, NULL, c, NULL) == 0)
         return CLI_OK;
     if (!c->name[0] && !config_path_is_of_new_lease(o, lease) &&
         advice_lease_of_config(o->config_path, lease, sizeof lease))
