@@ -18,8 +18,8 @@ bool config_path_is_of_new_lease(const struct cli_options *options, char ret_nam
 
 struct other_lease {
     const char *path;
-    struct config
-        config; /* of a faulty file: what could be read. It still reserves its units and addresses */
+    /* Of a faulty file: what could be read. It still reserves its units and addresses. */
+    struct config config;
     bool is_valid;
 
     const char *own_path;

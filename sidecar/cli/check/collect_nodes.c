@@ -221,7 +221,6 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
 
 static void read_stall_facts(struct blocking *db, const struct config *c, struct node_facts *n)
 {
-
     struct lease_row row;
     bool found = false;
 
@@ -322,7 +321,6 @@ static void probe_node(void *userdata)
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     uint64_t pause_ns =
         p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
-
     struct blocking_error error = {};
     int r = open_node(p->login, n, false, &db, &error);
 

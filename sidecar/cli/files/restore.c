@@ -120,7 +120,6 @@ static int submit(struct restore *t, enum action action, const char *target, uin
 {
     struct files *f = &t->job->files;
     const char *given = f->options->reason;
-
     char reason[ROWS_TEXT_MAX + 1];
     const struct blocking_request_args request = {
         .action = action, .lease = f->config->name, .target = target, .reason = reason};
@@ -162,7 +161,6 @@ static int end_backoff(struct restore *t, bool *ret_starts)
     _cleanup_(member_rows_deinit) struct member_rows members = {};
     _cleanup_(table_freep) struct table *storer = NULL;
     const char *next = NULL;
-
     int r = session_read_members(&f->session, true, &members);
 
     if (r == CLI_OK)
@@ -190,7 +188,6 @@ static int end_backoff(struct restore *t, bool *ret_starts)
 /* Ends a back-off that begins while we wait: a start that was under way at our request may fail, too. */
 static int end_later_backoff(struct restore *t)
 {
-
     struct lease_row row;
     bool starts = false;
     int r = session_read_lease(&t->job->files.session, true, &row);
@@ -263,6 +260,20 @@ static int note_failed_starts(struct restore *t, const struct member_rows *membe
     return start_print_failure(failed);
 }
 
+/* Like files_read(), but keeps its failure for the wait. */
+static bool look_at_files(struct files *f)
+{
+    struct blocking_error error = {.result = BLOCKING_FAILED};
+    struct problem problem;
+
+    if (store_read(&f->store, true, &problem) == SYNC_OK)
+        return true;
+    f->store.broken = false; /* the wait replaces the connection */
+    utf8_copy(error.text, sizeof error.text, problem.text);
+    blocking_keep_error(f->store.db, &error);
+    return false;
+}
+
 /*
  * Waits until a start has applied the snapshot, or all have failed. After a refused restart it waits one more
  * ttl: in a crash loop a start comes anyway.
@@ -276,13 +287,13 @@ static int await_restore(struct restore *t)
     bool pending = true, is_read = false;
 
     SESSION_WAIT (wait, s, clocks_boot_ns() + limit_ns, POLL_NS) {
-        /* The members come first: if the request is still open afterwards, no start of theirs has applied it.
-         */
-        is_read = blocking_read_members(s->db, false, f->config->name, &members) == BLOCKING_OK;
+        /* The members come first: if the request is still open then, no start of theirs has applied it. */
+        is_read =
+            blocking_read_members(s->db, false, f->config->name, &members) == BLOCKING_OK && look_at_files(f);
         if (!is_read)
             continue;
-        is_read = files_read(f) == CLI_OK && (!sync_restore_pending(&f->store.stored) || t->ended_backoff ||
-                                              end_later_backoff(t) == CLI_OK);
+        is_read =
+            !sync_restore_pending(&f->store.stored) || t->ended_backoff || end_later_backoff(t) == CLI_OK;
         if (!is_read)
             break;
         if (pending && !sync_restore_pending(&f->store.stored))
@@ -299,7 +310,7 @@ static int await_restore(struct restore *t)
         if (pending && t->request != 0 && !t->refusal[0] && restart_was_refused(t))
             wait.until_ns = min_u64(wait.until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
     }
-    session_require_reads(s, is_read ? "cannot read the history" : "cannot read the members");
+    session_require_reads(s, is_read ? "cannot read the history" : "cannot follow the restore");
     if (!is_read)
         return output_fail(
             CLI_TIMEOUT,

@@ -25,7 +25,6 @@ static int verify_schema_and_lease(struct session *s, const char *lease)
 {
     struct blocking *db = s->db;
     struct schema_inventory schema;
-
     struct lease_row row;
     bool found = false;
 
@@ -103,7 +102,6 @@ int dba_plan(struct plan *plan, struct session *s, const char *lease)
 static bool is_new_in_current_schema(struct blocking *db, const char *lease)
 {
     struct schema_inventory schema;
-
     struct lease_row row;
     bool found = true;
 

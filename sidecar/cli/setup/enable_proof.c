@@ -36,7 +36,6 @@ static bool login_works(const struct config *c)
 void enable_proof_add_option(struct enable_config *edit, bool sidecar_runs)
 {
     const struct config *c = edit->config;
-
     struct config_changes changes;
 
     /* A sidecar of an older build would refuse the file at its next reload. */

@@ -64,7 +64,6 @@ static int refuse_running_load(const char *sign)
 /* This cannot see a load on another node that has paused, or that has gone on to another database. */
 static int watch_load(struct session *s)
 {
-
     char first[128] = "";
 
     SESSION_WATCH (watch, s, LOAD_WATCH_NS, LOAD_POLL_NS) {

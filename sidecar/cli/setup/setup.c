@@ -179,7 +179,6 @@ static void print_left_out(struct first_host *f, const char *endpoint, const str
 static int keep_usable_nodes(struct first_host *f, const struct config *config)
 {
     struct config *s = &f->values;
-
     struct blocking_error error;
     size_t count = 0;
 

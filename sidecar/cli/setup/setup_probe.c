@@ -419,7 +419,6 @@ int setup_probe(struct session *admin, struct config *s, char *ca, size_t size)
 
     if (r != CLI_OK)
         return r;
-
     if (!blocking_facts(db)->galera)
         return output_fail(CLI_FAILED,
                            "%s is not a member of a Galera cluster. Nothing was changed. %s must be in the "

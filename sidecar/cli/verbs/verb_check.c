@@ -291,7 +291,6 @@ int verb_check(struct session *s)
     const struct cli_options *o = s->options;
     struct config *c = s->config;
     static struct check_facts facts;
-
     static struct findings f;
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
 

@@ -125,7 +125,6 @@ static int plan(struct job *j, struct drill *ret)
     static struct sync_summary files;
     struct session *s = j->session;
     const char *lease = j->config->name;
-
     int r = session_connect(s, SESSION_WRITES) ?: session_require_fresh(s, NOTHING_MOVED);
 
     if (r != CLI_OK)
@@ -253,7 +252,6 @@ static void record_end(struct job *j)
  */
 static void record_fence(struct job *j, const struct drill_host *h)
 {
-
     uint64_t recorded;
 
     if (h->stop.verdict == VERDICT_NONE || h->result == DRILL_UNTESTED)
@@ -320,7 +318,6 @@ static void run(struct job *j)
 static void warn_of_forced_stops(struct job *j)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-
     char member[LEASE_NAME_MAX + 1], why[ROWS_TEXT_MAX + 1];
 
     fflush(stdout);

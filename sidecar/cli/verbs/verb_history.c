@@ -71,7 +71,6 @@ static int print_handovers(struct session *s)
 {
     const struct cli_options *o = s->options;
     _cleanup_(table_freep) struct table *t = NULL;
-
     int limit = o->since_ns ? SINCE_ROWS : DEFAULT_ROWS;
     const char *since = o->since_ns ? FORMAT(128, HANDOVERS_SINCE_SQL, o->since_ns / LEASE_NS_PER_S) : "";
     int r = session_query(s, "cannot read the changes of leader", &t, HANDOVERS_SQL, s->config->name, since,

@@ -487,7 +487,6 @@ int verb_init_preview(struct session *s)
     struct account_hosts hosts;
 
     plan.keeps_revision = true;
-
     /* The password is unknown if enable has yet to write its file, or a dry run's user may not read it. */
     bool known = c->password_file[0] && endpoint_password_read(c->password_file, password) == ENDPOINT_OK;
 

@@ -66,7 +66,6 @@ static int read_damaged_as_held(struct session *s, struct lease_row *ret)
  */
 static int read_lease_leniently(struct session *s, bool causal, struct lease_row *ret, bool *ret_malformed)
 {
-
     bool found = false;
     int r = blocking_read_lease(s->db, causal, s->config->name, ret, &found);
 

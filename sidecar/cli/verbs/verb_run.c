@@ -132,7 +132,6 @@ static int verify_config(struct session *s)
 {
     const struct cli_options *o = s->options;
     _cleanup_(config_errors_deinit) struct config_errors errors = {};
-
     const struct config *c = s->config;
     int r = session_load_with_errors(s, true, &errors);
 
@@ -163,7 +162,6 @@ static int verify_config(struct session *s)
 static int print_config(struct session *s)
 {
     _cleanup_(config_errors_deinit) struct config_errors errors = {};
-
     int r = session_load_with_errors(s, false, &errors);
 
     if (r != CLI_OK && errors.timing_invalid)

@@ -135,7 +135,6 @@ struct freshness freshness_read_watched(struct blocking *db, const char *lease, 
                                         uint64_t ttl_ms, uint64_t limit_ns)
 {
     struct freshness freshness = freshness_read(db, lease, row, ttl_ms);
-
     bool found;
 
     /* Stale rows mean that writes do not arrive, so it is useless to wait for heartbeats. */

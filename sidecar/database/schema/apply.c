@@ -66,7 +66,6 @@ static int install_log_less(struct schema_work *w)
 static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
     struct lease_row row = {};
-
     bool found = !plan->lease;
 
     return found || (blocking_read_lease(sink->db, false, plan->lease, &row, &found) != BLOCKING_FAILED &&
