@@ -120,7 +120,7 @@ def test_password_change_reaches_all_accounts(installation):
 
 
 @pytest.mark.slice
-@pytest.mark.parametrize("verb", ["check", "init"])
+@pytest.mark.parametrize("verb", ["check", "init", "init-without-socket"])
 def test_account_with_old_password_is_reported(installation, verb):
     """An earlier version changed only the account for all hosts. The leader does not notice yet."""
     installation.init()
@@ -134,11 +134,20 @@ def test_account_with_old_password_is_reported(installation, verb):
         checked = installation.check()
         output = checked.stdout
         assert checked.returncode == 2 and "this member then cannot take over" in output, output
+    elif verb == "init":  # this host's sidecar needs that account
+        refused = installation.member.cli("init", "--socket", str(installation.node.socket))
+        output = refused.stderr
+        assert refused.returncode == 1, output
+        assert f"'{installation.user}'@'localhost' already exists, and does not log in" in output
     else:
+        installation.member.endpoints = [f"{node.address}:3306" for node in installation.group.lab.nodes]
+        installation.member.write_config()
         output = installation.init().stderr
         assert f"'{installation.user}'@'localhost' does not take the password" in output
+        installation.add_other_nodes()
     assert installation.hosts_with_password() == ["%"]
-    installation.follow_advice(output)
+    assert "--change-password" in output
+    installation.init("--change-password")
     installation.assert_healthy_after_restart()
 
 
