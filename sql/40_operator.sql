@@ -56,8 +56,10 @@ BEGIN
         SET lease_key = lease_name, member_key = COALESCE(to_member, '');
         SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder
             FROM galera_lease.lease WHERE name = lease_key;
-        -- A member that backs off has priority 0, but says when it could take over.
-        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
+        -- The rule of a switchover in sidecar/report/takeover.h. A member that backs off has priority 0, but
+        -- says when it could take over. The words of an ordinary follower do not explain that priority.
+        SELECT priority, IF(reason_code IN ('held', 'watches'), '', why_not), role,
+               seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
             INTO member_priority, member_reason, member_role, member_seen, backs_off
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         IF action_name = 'release' THEN
@@ -65,9 +67,13 @@ BEGIN
                 FROM galera_lease.damaged_leases WHERE lease = ?', lease_key);
             SET is_damaged = @galera_lease_read;
         ELSEIF member_role = 'ended' THEN
-            CALL galera_lease.read_view('SELECT GROUP_CONCAT(name ORDER BY name SEPARATOR ", ")
-                INTO @galera_lease_read FROM galera_lease.controllers
-                WHERE lease = ? AND standing = "follower" AND priority > 0', lease_key);
+            CALL galera_lease.read_view('SELECT GROUP_CONCAT(m.name ORDER BY m.name SEPARATOR ", ")
+                INTO @galera_lease_read FROM galera_lease.member_standings m
+                LEFT JOIN galera_lease.member_detail d
+                    ON d.lease = m.lease AND d.member = m.name AND HEX(d.sidecar) = HEX(m.sidecar)
+                WHERE m.lease = ? AND NOT m.holds AND m.standing NOT IN ("ended", "not seen")
+                AND (m.priority > 0 OR m.ready_at >= m.seen_at) AND m.reason <> "cannot-claim"
+                AND COALESCE(d.conditions, "") NOT LIKE "%{_code_:_cannot-claim_,%"', lease_key);
             SET able_members = @galera_lease_read;
         END IF;
         SELECT CASE
@@ -91,7 +97,7 @@ BEGIN
                     ' (UTC). Alive and able to lead: ', COALESCE(able_members, 'none'))
             WHEN action_name = 'switchover' AND member_priority = 0
                 THEN CONCAT(member_key, ' cannot take the lease now: ',
-                    IF(member_reason IN ('', 'Another member holds the lease.'), 'Its priority is 0',
+                    IF(member_reason = '', 'Its priority is 0',
                         TRIM(TRAILING '.' FROM member_reason)),
                     '. Name another, or ask again later')
             END INTO error_text;

@@ -13,8 +13,8 @@
  *
  * No operator watches a failover. So there, all that makes a good start doubtful is an obstacle, too.
  *
- * The procedure write_request has the rule of SWITCHOVER in SQL. tests/system/test_takeover_cases.py gives
- * the same rows to both.
+ * The procedure write_request has the rule of SWITCHOVER in SQL. tests/integration/db_live/takeover.c gives
+ * the same rows to it, to the views, and to this file.
  */
 #include "report/member_status.h"
 

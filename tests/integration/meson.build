@@ -2,7 +2,7 @@
 test_db_live = executable('test_db_live',
   'db_live/main.c', 'db_live/fixture.c', 'db_live/schema.c', 'db_live/rows.c', 'db_live/pulse.c',
   'db_live/previous.c', 'db_live/replication.c', 'db_live/session.c', 'db_live/connection.c',
-  dependencies: [schema_dep, dep_cmocka])
+  'db_live/takeover.c', dependencies: [schema_dep, report_dep, dep_cmocka])
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 
 test('controller_log', executable('test_controller_log', 'test_controller_log.c',

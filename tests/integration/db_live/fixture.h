@@ -64,6 +64,7 @@ struct lease_row take_lease(struct client *client, struct answers *answers);
 /* One function per test file. Each returns the number of failed tests. */
 int db_live_schema(void);
 int db_live_rows(void);
+int db_live_takeover(void);
 int db_live_replication(void);
 int db_live_connection(void);
 int db_live_session(void);
