@@ -11,7 +11,7 @@
 #include "util/utf8.h"
 
 #define CRASHES_READ_MAX 100
-#define EVENTS_READ_MAX  2000 /* the newest events; a time limit would not work, because clocks may differ */
+#define EVENTS_READ_MAX  400 /* the last crashes; a time limit would not work, because clocks may differ */
 #define CURE_MIN_MS      30000
 /*
  * The most ttls between two starts: 16 for the longest wait after a failed start, one to release the lease
@@ -48,9 +48,9 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
         buffer, size,
         "SELECT GREATEST(0, age_ms), reason LIKE 'promote-failed%%', epoch, member, reason FROM "
         "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_SQL ") DIV 1000 AS age_ms, "
-        "epoch, member, reason FROM (SELECT at, clock_offset_ms, epoch, member, what, reason "
-        "FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) e WHERE what = "
-        "'" CRASH_LOOP_EVENT "') c "
+        "epoch, member, reason FROM (SELECT at, clock_offset_ms, epoch, member, reason FROM "
+        "galera_lease.event "
+        "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' ORDER BY epoch DESC LIMIT %d) e) c "
         "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms LIMIT %d",
         lease, lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
 }
