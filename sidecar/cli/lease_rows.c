@@ -124,9 +124,7 @@ int lease_rows_make_report(struct session *s, const struct lease_rows *rows, str
     if (code != CLI_OK)
         return code;
     r->local = local_status_fresh(c);
-    utf8_copy(r->why_not, sizeof r->why_not, r->local.why_not);
-    lease_facts_add_host(&r->facts, c,
-                         (struct local_sidecar){r->local.exists, r->local.role, r->why_not, r->local.remedy});
+    lease_facts_add_host(&r->facts, c, &r->local);
     if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);

@@ -25,7 +25,6 @@ struct lease_rows_report {
     struct sync_summary files;
     struct blocking_error obstacle;
     struct local_status local;
-    char why_not[ROWS_TEXT_MAX + 1]; /* cut as in a heartbeat, so that the report finds its own quote */
     struct lease_report report;
 };
 

@@ -45,11 +45,15 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
     return strcmp(m->role, lease_role_name(role)) == 0;
 }
 
+static bool is_seen(const struct listing *l, const struct rows_member *m)
+{
+    return m->pace != ROWS_PACE_UNKNOWN && !rows_member_silent(m, l->ttl_ms, l->row);
+}
+
 /* Callers trust the holder's role only if it was seen lately: an old row may date from before it led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_is_holder(MEMBER_CONTEXT(l), m) && m->pace != ROWS_PACE_UNKNOWN &&
-           !rows_member_silent(m, l->ttl_ms, l->row);
+    return member_status_is_holder(MEMBER_CONTEXT(l), m) && is_seen(l, m);
 }
 
 bool listing_is_stopping_holder(const struct listing *l, const struct rows_member *m)
@@ -108,8 +112,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_member_epoch(l, m));
     format_age(m->seen_ms, cell[SEEN]);
     listing_format_comment(l, m, cell[COMMENT], CELL_MAX);
-    if (l->report && rows_member_reason(m) == ROWS_REASON_UNSTOPPED && strstr(cell[COMMENT], m->why_not) &&
-        report_quotes(l->report, m->why_not))
+    if (l->report && rows_member_reason(m) == ROWS_REASON_UNSTOPPED && is_seen(l, m))
         strcpy(cell[COMMENT], "Its stop is not confirmed: see below.");
     if (member_status_starting(MEMBER_CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);

@@ -134,6 +134,14 @@ bool report_has(const struct lease_report *report, enum report_kind kind)
     return false;
 }
 
+bool report_has_for(const struct lease_report *report, enum report_kind kind, const char *member)
+{
+    REPORT_FOREACH (finding, report)
+        if (finding->kind == kind && strcmp(finding->where, member) == 0)
+            return true;
+    return false;
+}
+
 const struct report_kind_info *report_info(const struct finding *finding)
 {
     return &kinds[finding->kind];
@@ -154,20 +162,12 @@ bool report_is_warning(const struct finding *finding)
 
 const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE])
 {
-    if (finding->where[0] && !starts_with(finding->text, FORMAT(LEASE_NAME_MAX + 2, "%s ", finding->where)))
+    if (finding->where[0] && finding->kind != REPORT_STOP_UNCONFIRMED) /* that text begins with the name */
         return format_text(ret, REPORT_LINE_SIZE, "%s: %s", finding->where, finding->text);
     strcpy(ret, finding->text);
     if (finding->level == FINDING_STATE && ret[0] >= 'a' && ret[0] <= 'z')
         ret[0] = (char)(ret[0] - 'a' + 'A');
     return ret;
-}
-
-bool report_quotes(const struct lease_report *report, const char *text)
-{
-    REPORT_FOREACH (finding, report)
-        if (text[0] && strstr(finding->text, text))
-            return true;
-    return false;
 }
 
 /* ---------------------------------------------------------------- the list of `check` */

@@ -141,8 +141,8 @@ struct lease_report {
 const char *report_attribute(const char *member, const char *published, char ret[FINDING_TEXT_SIZE]);
 #define REPORT_ATTRIBUTE(member, published) report_attribute(member, published, (char[FINDING_TEXT_SIZE]){""})
 
-bool report_quotes(const struct lease_report *report, const char *text); /* does a finding contain it? */
 bool report_has(const struct lease_report *report, enum report_kind kind);
+bool report_has_for(const struct lease_report *report, enum report_kind kind, const char *member);
 const struct report_kind_info *report_info(const struct finding *finding);
 enum report_kind
 report_kind_of_condition(const char *name); /* the kind with that code, or REPORT_CONDITION */

@@ -30,6 +30,9 @@ static inline const struct rows_member *facts_find_holder(const struct lease_fac
 void rules_leader(const struct lease_facts *facts, struct lease_report *report);
 /* Does a member lead, with a controller that has passed the check hook? */
 bool rules_controller_runs(const struct lease_facts *facts);
+/* Has an outage in @report given the why_not of @member? */
+bool rules_outage_quotes(const struct lease_facts *facts, const struct lease_report *report,
+                         const struct rows_member *member);
 
 /* rules_standby.c: would a failover work? */
 void rules_failover(const struct lease_facts *facts, struct lease_report *report);

@@ -71,6 +71,17 @@ static bool stop_has_failed(const struct lease_facts *f, const struct rows_membe
     return holder && facts_member_is_alive(f, holder) && rows_member_reason(holder) == ROWS_REASON_UNSTOPPED;
 }
 
+static bool stop_is_outage(const struct lease_facts *f, const struct rows_member *holder)
+{
+    return stop_has_failed(f, holder) && holder->detail.down_ms > f->failover_ms;
+}
+
+bool rules_outage_quotes(const struct lease_facts *f, const struct lease_report *report,
+                         const struct rows_member *m)
+{
+    return report_has(report, REPORT_OUTAGE) && m == facts_find_holder(f) && stop_is_outage(f, m);
+}
+
 static void add_outage_of_stop(const struct lease_facts *f, const struct rows_member *holder,
                                struct lease_report *report)
 {
@@ -161,7 +172,7 @@ static void find_outage(const struct lease_facts *f, struct lease_report *report
     bool idle = f->summary->unrenewed_ms > f->failover_ms && !find_leader(f);
     bool in_a_row = failed && failed->detail.start.repeated && failed->detail.down_ms > f->failover_ms;
 
-    if (stop_has_failed(f, holder) && holder->detail.down_ms > f->failover_ms)
+    if (stop_is_outage(f, holder))
         add_outage_of_stop(f, holder, report);
     else if (in_a_row || (idle && failed && failed->detail.start.epoch == f->context.row->version.epoch))
         add_outage_of_start(failed, max_u64(failed->detail.down_ms, f->summary->unrenewed_ms), report);
@@ -191,6 +202,14 @@ static bool holder_starts(const struct lease_facts *f, const struct lease_report
     return m && report_has(report, REPORT_CHANGING) && rows_member_has_role(m, "promoting");
 }
 
+static bool has_given_local_reason(const struct lease_facts *f, const struct lease_report *report)
+{
+    const struct rows_member *holder = facts_find_holder(f);
+
+    return (f->unusable_reason && strcmp(f->unusable_reason, f->local.reason) == 0) ||
+           (holder && facts_member_is_local(f, holder) && rules_outage_quotes(f, report, holder));
+}
+
 static void explain_missing_leader(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
@@ -207,7 +226,7 @@ static void explain_missing_leader(const struct lease_facts *f, struct lease_rep
     }
     if (!remedy)
         remedy = reason || alive > 0 ? LIST_REMEDY : "start the sidecars";
-    if (reason && report_quotes(report, reason))
+    if (reason && has_given_local_reason(f, report))
         reason = NULL;
     report_add(
         report, needs_operator ? REPORT_NO_LEADER_FOR_GOOD : REPORT_NO_LEADER, NULL, remedy,

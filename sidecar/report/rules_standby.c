@@ -252,9 +252,8 @@ static void add_eligibility_findings(const struct lease_facts *f, const struct r
     bool blocked =
         m->member.priority == 0 || rows_member_has_role(m, "boot") || rows_member_has_role(m, "fenced");
 
-    if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
-        member_status_is_holder(&f->context, m))
-        return; /* the outage finding already gives this reason */
+    if (rules_outage_quotes(f, report, m))
+        return;
     if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.remedy ? f->local.remedy : advise(STATUS_REMEDY),
@@ -266,15 +265,15 @@ static void add_eligibility_findings(const struct lease_facts *f, const struct r
                    advise("run {status} on that host for details"), "it cannot lead now: %s", m->why_not);
 }
 
-static bool is_reported(const struct lease_report *report, const struct rows_member *m, const char *text)
+/* Is @c the reason in the heartbeat, or the problem with its files? Those have their findings already. */
+static bool is_reported(const struct lease_report *report, const struct rows_member *m,
+                        const struct conditions *all, const struct condition *c)
 {
-    /* Compare only the beginning: a finding may quote a heartbeat, which truncates long reasons. */
-    const char *beginning = FORMAT(ROWS_TEXT_MAX / 2, "%s", text);
-
-    REPORT_FOREACH (finding, report)
-        if (strcmp(finding->where, m->member.name) == 0 && strstr(finding->text, beginning))
-            return true;
-    return false;
+    if (c->code == CONDITION_FILES)
+        return report_has_for(report, REPORT_NOT_ELECTED_FOR_SYNC, m->member.name) &&
+               rows_member_reason(m) != ROWS_REASON_NO_SYNC;
+    return rows_member_reason(m) == ROWS_REASON_CANNOT_START &&
+           c == conditions_first(all, EFFECT_START_PROBLEM);
 }
 
 /*
@@ -317,7 +316,7 @@ static void add_condition_findings(const struct lease_facts *f, const struct row
         else if (condition_has_effect(c, EFFECT_WARNS))
             report_add(report, report_kind_of_condition(condition_kind(c->code)->name), m->member.name,
                        remedy, "%s", sentence);
-        else if (is_hidden(m, &all, c) && !is_reported(report, m, c->text))
+        else if (is_hidden(m, &all, c) && !is_reported(report, m, &all, c))
             report_add(report, REPORT_NOT_ELECTED, m->member.name, remedy, "it is not eligible. %s",
                        sentence);
     }

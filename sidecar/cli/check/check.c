@@ -43,7 +43,6 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
 {
     const struct database_facts *d = &facts->database;
     const struct host_facts *h = &facts->host;
-    bool responds = facts_sidecar_responds(h);
     _cleanup_(freep) char *cause = check_describe_stall_cause(facts);
     struct lease_facts lease = {.context = facts_member_context(facts),
                                 .members = d->members,
@@ -61,10 +60,7 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
     } else if (!d->connected || !d->lease_found) { /* check_schema() says why */
         return;
     }
-    lease_facts_add_host(&lease, facts->config,
-                         (struct local_sidecar){h->sidecar_running || h->status_unknown,
-                                                responds ? h->role : "", responds ? h->reason : "",
-                                                responds ? h->remedy : ""});
+    lease_facts_add_host(&lease, facts->config, &h->status);
     lease_report_make(&lease, ret);
     add_unreported_copy(facts, ret);
 }
@@ -96,7 +92,7 @@ static bool own_address_is_unknown(const struct check_facts *facts)
 {
     const struct host_facts *h = &facts->host;
 
-    return h->sidecar_running &&
+    return h->status.exists &&
            (!h->running_member[0] || strcmp(h->running_member, facts->config->member) == 0) &&
            (facts->config->address_network[0] || h->changes.address_needs_reload);
 }
@@ -115,7 +111,7 @@ static void check_own_name_is_unique(const struct check_facts *facts, const stru
                      "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
                      "sidecar that starts later exits",
                      m->address, c->address);
-    else if (!facts->host.sidecar_running && !facts->host.status_unknown)
+    else if (!facts->host.status.exists && !facts->host.status.unreadable)
         findings_add(f, FINDING_WARN, "members", m->member.name, remedy,
                      "no sidecar runs here, but this member was seen %.1f s ago: its sidecar has just "
                      "exited, or another host uses its name",
@@ -140,7 +136,7 @@ static void check_member(const struct check_facts *facts, const struct rows_memb
 /* Shows the controller's last line of output. It may have secrets, so only `check` on this host shows it. */
 static void show_last_output(const struct host_facts *h, struct findings *f)
 {
-    if (facts_sidecar_responds(h) && h->reason[0] && h->last_output[0])
+    if (h->status.fresh && h->status.why_not[0] && h->last_output[0])
         findings_add(
             f, FINDING_WARN, "members", NULL,
             FORMAT(sizeof h->log_path + 64, "read %s if the controller should run here", h->log_path),
@@ -212,7 +208,7 @@ static void check_local_files(const struct check_facts *facts, struct findings *
                      file->forbidden ? NULL : unreadable_remedy(file),
                      "cannot read it, so what depends on it is not checked: %s", unreadable_reason(file));
     }
-    if (facts->host.status_unknown)
+    if (facts->host.status.unreadable)
         findings_add(f, FINDING_WARN, "unknown", facts->config->run_dir,
                      "make that file readable for this user",
                      "without status.json, it is unknown whether a sidecar runs on this host");

@@ -43,24 +43,24 @@ static void add_unresponsive(const struct check_facts *facts, struct findings *f
                      "free some space there, then check again; a restart does not help",
                      "run_dir is full, so the sidecar (pid %lld) could not write for %lld s: it may still "
                      "lead or follow correctly",
-                     h->pid, h->status_age_s);
+                     h->status.pid, h->status.age_s);
     else
         findings_add(f, FINDING_FAIL, "sidecar", NULL,
                      "check the process and its log (event=status means that it could not write to run_dir, "
                      "which may have been full); if it hangs, restart it",
                      "the sidecar (pid %lld) has written nothing for %lld s: it hangs, is stopped, or died "
                      "and another process has its pid; run_dir is not full",
-                     h->pid, h->status_age_s);
+                     h->status.pid, h->status.age_s);
 }
 
 static void check_sidecar(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
-    bool reason_reported = facts->database.connected || !h->reason[0]; /* the lease's report has it */
+    bool reason_reported = facts->database.connected || !h->status.why_not[0]; /* the lease's report has it */
 
-    if (h->status_unknown)
+    if (h->status.unreadable)
         return;
-    if (!h->sidecar_running) {
+    if (!h->status.exists) {
         findings_add(
             f, FINDING_WARN, "sidecar", NULL,
             h->service_enabled
@@ -70,11 +70,11 @@ static void check_sidecar(const struct check_facts *facts, struct findings *f)
             "no sidecar of lease %s runs on this host", facts->config->name);
         return;
     }
-    if (!h->status_fresh) {
+    if (!h->status.fresh) {
         add_unresponsive(facts, f);
         return;
     }
-    if (h->regression)
+    if (h->status.regression)
         findings_add(f, FINDING_WARN, "sidecar", NULL,
                      advise("find out which commits were lost, then run {alarm ack} --reason TEXT"),
                      "the epoch in the database went back: commits were lost");
@@ -84,7 +84,7 @@ static void check_sidecar(const struct check_facts *facts, struct findings *f)
     if (h->changes.need_reload[0])
         findings_add(f, FINDING_WARN, "sidecar", NULL,
                      h->outside_service
-                         ? FORMAT(CONFIG_PATH_MAX, "kill -HUP %lld", h->pid)
+                         ? FORMAT(CONFIG_PATH_MAX, "kill -HUP %lld", h->status.pid)
                          : FORMAT(CONFIG_PATH_MAX, "systemctl reload galera-lease@%s", facts->config->name),
                      "the configuration has changed, but the sidecar has not reloaded it: %s",
                      h->changes.need_reload);
@@ -93,19 +93,20 @@ static void check_sidecar(const struct check_facts *facts, struct findings *f)
             f, FINDING_WARN, "sidecar", NULL, advise(RESTART_REMEDY),
             "the configuration has changed, but the sidecar keeps the old value until it is restarted: %s",
             h->changes.need_restart);
-    if (!h->guardian_up)
+    if (!h->status.guardian_up)
         findings_add(f, FINDING_FAIL, "guardian", NULL, "check the sidecar's log, then restart it",
                      "the sidecar runs without its guardian: it does not lead");
     else
-        findings_add(f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and its guardian runs%s%s",
-                     h->role,
-                     reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->reason);
+        findings_add(
+            f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and its guardian runs%s%s", h->status.role,
+            reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->status.why_not);
 }
 
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */
 static bool role_is_changing(const struct host_facts *h)
 {
-    return facts_sidecar_responds(h) && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
+    return h->status.fresh && strcmp(h->status.role, "leader") != 0 &&
+           strcmp(h->status.role, "follower") != 0;
 }
 
 /* Does the result of the check hook match the sidecar's role? */
@@ -132,13 +133,14 @@ static void check_hook_result(const struct check_facts *facts, struct findings *
     case CONTROLLER_RUNNING:
         if (changing)
             break;
-        if (!h->sidecar_running)
+        if (!h->status.exists)
             findings_add(f, FINDING_WARN, "hooks", hook,
                          "note that the sidecar will stop this controller when the sidecar starts",
                          "the check hook says that a controller runs here, but no sidecar runs");
         else if (!facts_sidecar_leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook, "stop that controller; if none runs, fix the hook",
-                         "the check hook says that the controller runs, but this member is %s", h->role);
+                         "the check hook says that the controller runs, but this member is %s",
+                         h->status.role);
         else
             findings_add(f, FINDING_OK, "hooks", hook, NULL,
                          "the check hook says that the controller runs, and this member leads");
@@ -158,7 +160,7 @@ static void check_hook_result(const struct check_facts *facts, struct findings *
     if (changing)
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member is %s right now: the check hook's result is not compared with its role",
-                     h->role);
+                     h->status.role);
     if (2 * h->check_hook.elapsed_ns > facts->config->timing.check_budget_ns)
         findings_add(f, FINDING_WARN, "hooks", hook, "make the check hook faster, or raise check_budget",
                      "the check hook took %s of its check_budget of %s",
@@ -185,16 +187,18 @@ static void check_health_url(const struct check_facts *facts, struct findings *f
 {
     const struct host_facts *h = &facts->host;
 
-    if (h->health_error[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
+    if (!h->status.unhealthy)
+        return;
+    if (facts->database.freshness.evidence == EVIDENCE_PULSE)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
-                     "its failure does not count while writes are stalled: %s", h->health_error);
-    else if (facts_sidecar_responds(h) && h->health_error[0])
-        findings_add(f, h->controller_starting ? FINDING_WARN : FINDING_FAIL, "health_url",
+                     "its failure does not count while writes are stalled: %s", h->status.health_text);
+    else
+        findings_add(f, h->status.starting ? FINDING_WARN : FINDING_FAIL, "health_url",
                      facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text, health_ca or health_pin",
                      "the controller runs%s, but this URL reports it as unhealthy: %s",
-                     h->controller_starting ? " (it has just started)" : "", h->health_error);
+                     h->status.starting ? " (it has just started)" : "", h->status.health_text);
 }
 
 void check_host(const struct check_facts *facts, struct findings *f)
@@ -228,9 +232,9 @@ static void add_fault(const struct config *c, const struct problem *w, const cha
 void check_watchdog(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
-    const struct problem *now = &h->watchdog, *next = &h->next_watchdog;
+    const struct problem *now = &h->status.watchdog.fault, *next = &h->next_watchdog;
 
-    if (!facts_sidecar_responds(h)) {
+    if (!h->status.fresh) {
         if (next->text[0])
             add_fault(facts->config, next, "", f);
     } else if (next->remedy[0]) {

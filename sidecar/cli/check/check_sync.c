@@ -30,7 +30,7 @@ static bool publishes_unstored_path(const struct check_facts *facts)
 {
     const struct database_facts *d = &facts->database;
 
-    for (size_t i = 0; facts->host.status_fresh && i < d->member_count; i++)
+    for (size_t i = 0; facts->host.status.fresh && i < d->member_count; i++)
         if (strcmp(d->members[i].member.name, facts->config->member) == 0)
             return member_detail_has(&d->members[i].detail, CONDITION_SEED);
     return false;

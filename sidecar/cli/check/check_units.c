@@ -19,7 +19,7 @@ static void check_active_without_lease(const struct host_facts *h, const struct 
                                        struct findings *f)
 {
     if (!wordlist_has("active activating reloading", u->active_state) ||
-        (facts_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
+        (h->status.fresh && strcmp(h->status.role, "follower") != 0))
         return;
     if (facts_role_is_unknown(h))
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL,
@@ -147,7 +147,7 @@ static bool check_departure(const struct check_facts *facts, struct findings *f)
     const struct database_facts *d = &facts->database;
     const struct unit_facts *first = &h->units[0];
 
-    if (h->sidecar_running || h->status_unknown || h->service_enabled || first->gated)
+    if (h->status.exists || h->status.unreadable || h->service_enabled || first->gated)
         return false;
     if (first->blocked && !first->needs_reload) {
         findings_add(f, FINDING_OK, "unit", first->name, NULL,

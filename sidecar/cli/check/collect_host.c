@@ -23,32 +23,17 @@
 static void read_status(struct check_facts *facts)
 {
     const struct config *c = facts->config;
-    const struct local_status s = local_status_running(c);
     struct host_facts *h = &facts->host;
 
-    h->sidecar_running = s.exists;
-    h->status_fresh = s.fresh;
-    h->status_age_s = s.age_s;
-    h->status_unknown = !s.exists && status_file_is_unreadable(c);
+    h->status = local_status_trusted(c);
     h->run_dir_full = status_file_disk_full(c->run_dir);
-    h->pid = s.pid;
     if (c->origins[option_find("member") - option_rows].line == 0)
-        strcpy(h->running_member, s.member);
-    if (!s.fresh) /* the rest may have changed since */
+        strcpy(h->running_member, h->status.member);
+    if (!h->status.fresh)
         return;
-    h->guardian_up = s.guardian_up;
-    h->regression = s.regression;
-    h->controller_starting = s.starting;
-    h->units_changed = strcmp(s.units, c->controller_unit) != 0;
-    utf8_copy(h->role, sizeof h->role, s.role);
-    utf8_copy(h->reason, sizeof h->reason, s.why_not);
-    utf8_copy(h->remedy, sizeof h->remedy, s.remedy);
-    utf8_copy(h->watchdog.text, sizeof h->watchdog.text, s.watchdog.fault);
-    utf8_copy(h->watchdog.remedy, sizeof h->watchdog.remedy, s.watchdog.remedy);
-    utf8_copy(h->health_error, sizeof h->health_error,
-              strcmp(s.health, "unhealthy") == 0 ? s.health_text : "");
+    h->units_changed = strcmp(h->status.units, c->controller_unit) != 0;
     if (!config_running_compare(c, &h->changes)) /* fall back on the result of the last reload */
-        utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);
+        utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, h->status.waits_for_restart);
 }
 
 /*
@@ -58,11 +43,11 @@ static void read_status(struct check_facts *facts)
 static void search_copies(struct check_facts *facts)
 {
     const struct config *c = facts->config;
-    bool leads = strcmp(facts->host.role, "leader") == 0;
+    bool leads = strcmp(facts->host.status.role, "leader") == 0;
     struct copy_search search = {c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir,
                                  .may_be_untracked = leads && config_has_own_fence(c)};
 
-    if (!config_driver(c)->finds_copies || !(leads || strcmp(facts->host.role, "follower") == 0))
+    if (!config_driver(c)->finds_copies || !(leads || strcmp(facts->host.status.role, "follower") == 0))
         return;
     int r = copies_search(&search, 0);
 
@@ -139,7 +124,7 @@ void collect_host(struct check_facts *facts)
 {
     read_status(facts);
     search_copies(facts);
-    facts->host.old_build = facts->host.status_fresh && executable_replaced(facts->host.pid);
+    facts->host.old_build = facts->host.status.fresh && executable_replaced(facts->host.status.pid);
     read_last_output(facts);
     probe_executables(facts);
     probe_state_dir(facts);
@@ -151,7 +136,7 @@ void collect_host(struct check_facts *facts)
 
 void collect_check_hook(struct check_facts *facts)
 {
-    facts->host.check_hook = hook_probe_run(facts->config, facts->host.role);
+    facts->host.check_hook = hook_probe_run(facts->config, facts->host.status.role);
     facts->host.check_hook_ran = true;
 }
 

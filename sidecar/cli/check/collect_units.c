@@ -135,10 +135,10 @@ static void collect_service(const struct config *c, struct manager *m, struct ho
     bool known = read_units(&set, m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", c->name));
     const struct unit_info *u = known ? &set.units[0] : NULL;
 
-    if (u && h->sidecar_running && u->main_pid == (uint64_t)h->pid)
+    if (u && h->status.exists && u->main_pid == (uint64_t)h->status.pid)
         snprintf(h->service_state, sizeof h->service_state, "%s", u->unit_file_state);
     else
-        h->outside_service = h->sidecar_running && (u || !fsio_exists(UNIT_RUNTIME_DIR));
+        h->outside_service = h->status.exists && (u || !fsio_exists(UNIT_RUNTIME_DIR));
     h->service_installed = u && strcmp(u->load_state, "not-found") != 0 &&
                            strcmp(c->file, FORMAT(PATH_MAX, ADVICE_CONFIG_DIR "%s.conf", c->name)) == 0;
     h->service_enabled = u && strcmp(u->unit_file_state, "enabled") == 0;

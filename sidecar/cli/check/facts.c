@@ -75,17 +75,12 @@ struct member_context facts_member_context(const struct check_facts *facts)
         .row = &facts->database.row, .ttl_ms = facts_ttl_ms(facts), .freshness = facts->database.freshness};
 }
 
-bool facts_sidecar_responds(const struct host_facts *h)
-{
-    return h->sidecar_running && h->status_fresh;
-}
-
 bool facts_sidecar_leads(const struct host_facts *h)
 {
-    return facts_sidecar_responds(h) && strcmp(h->role, "leader") == 0;
+    return h->status.fresh && strcmp(h->status.role, "leader") == 0;
 }
 
 bool facts_role_is_unknown(const struct host_facts *h)
 {
-    return (h->sidecar_running || h->status_unknown) && !h->status_fresh;
+    return (h->status.exists || h->status.unreadable) && !h->status.fresh;
 }

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "cli/inspect/hook_probe.h"
+#include "cli/inspect/local_status.h"
 #include "cli/inspect/proxies.h"
 #include "cli/inspect/rival_units.h"
 #include "config/running.h"
@@ -177,21 +178,12 @@ struct unit_facts {
 
 /* This host. */
 struct host_facts {
-    bool status_unknown;                      /* the status file cannot be read, so a sidecar may run */
-    bool sidecar_running;                     /* a sidecar of this lease runs here, going by its pid */
-    bool status_fresh;                        /* ... and has written its status lately */
+    struct local_status status;
     bool run_dir_full;                        /* run_dir is too full for the status file */
     bool state_dir_full, state_dir_read_only; /* state_dir, if it is there */
-    char role[64];                            /* from the status file */
-    char reason[FACTS_TEXT_MAX], remedy[FACTS_REMEDY_MAX]; /* why it does not lead, and what to do */
-    char health_error[FACTS_TEXT_MAX];   /* the leader's health_url error; empty: healthy, or not asked */
-    bool controller_starting;            /* the controller has given no good answer yet */
-    char log_path[CONFIG_PATH_MAX + 16]; /* the controller's log, with the process hook */
-    char last_output[FACTS_TEXT_MAX];    /* ... and its last line; empty: none */
-    long long status_age_s, pid;         /* from the status file */
-    bool guardian_up, regression;
+    char log_path[CONFIG_PATH_MAX + 16];      /* the controller's log, with the process hook */
+    char last_output[FACTS_TEXT_MAX];         /* ... and its last line; empty: none */
     struct config_changes changes;
-    struct problem watchdog;                       /* as the running sidecar reports it */
     struct problem next_watchdog;                  /* as this build and this configuration would find it */
     bool guardian_executable, launcher_executable; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
@@ -303,6 +295,5 @@ bool facts_know_all_nodes(const struct check_facts *facts);
 
 uint64_t facts_ttl_ms(const struct check_facts *facts);
 struct member_context facts_member_context(const struct check_facts *facts);
-bool facts_sidecar_responds(const struct host_facts *host);
 bool facts_sidecar_leads(const struct host_facts *host);
 bool facts_role_is_unknown(const struct host_facts *host); /* its status is stale, or cannot be read */

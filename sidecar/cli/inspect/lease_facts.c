@@ -95,13 +95,13 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
     blocking_require_objects(db, false);
 }
 
-void lease_facts_add_host(struct lease_facts *facts, const struct config *c, struct local_sidecar local)
+void lease_facts_add_host(struct lease_facts *facts, const struct config *c, const struct local_status *local)
 {
     facts->lease = c->name;
     facts->failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS;
     facts->local.member = c->member;
-    facts->local.runs = local.runs;
-    facts->local.leads = strcmp(local.role, lease_role_name(LEASE_LEADER)) == 0;
-    facts->local.reason = local.reason[0] ? local.reason : NULL;
-    facts->local.remedy = local.remedy[0] ? local.remedy : NULL;
+    facts->local.runs = local->exists || local->unreadable;
+    facts->local.leads = strcmp(local->role, lease_role_name(LEASE_LEADER)) == 0;
+    facts->local.reason = local->why_not[0] ? local->why_not : NULL;
+    facts->local.remedy = local->remedy[0] ? local->remedy : NULL;
 }

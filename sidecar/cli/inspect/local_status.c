@@ -102,10 +102,11 @@ struct local_status local_status_decode(const json_t *json)
     COPY_TEXT(s.forced_stop, json, "forced_stop");
     COPY_TEXT(s.units, json, "units");
     COPY_TEXT(s.adoption.refusal, adoption, "refusal");
-    COPY_TEXT(s.watchdog.fault, watchdog, "fault");
-    COPY_TEXT(s.watchdog.remedy, watchdog, "advice");
+    COPY_TEXT(s.watchdog.fault.text, watchdog, "fault");
+    COPY_TEXT(s.watchdog.fault.remedy, watchdog, "advice");
     COPY_TEXT(s.health, health, "state");
     COPY_TEXT(s.health_text, health, "why");
+    s.unhealthy = strcmp(s.health, "unhealthy") == 0;
     decode_reload(json_object_get(json, "reload"), &s);
     decode_floating_ips(json_object_get(json, "floating_ip"), &s.floating_ips);
     decode_sync(json_object_get(json, "sync"), &s.sync);
@@ -125,6 +126,16 @@ struct local_status local_status_fresh(const struct config *config)
     const struct local_status status = local_status_running(config);
 
     return status.fresh ? status : (struct local_status){};
+}
+
+struct local_status local_status_trusted(const struct config *config)
+{
+    const struct local_status s = local_status_running(config);
+    struct local_status writer = {
+        .exists = s.exists, .unreadable = s.unreadable, .pid = s.pid, .age_s = s.age_s};
+
+    strcpy(writer.member, s.member);
+    return s.fresh ? s : writer;
 }
 
 /* ---------------------------------------------------------------- the file itself */
@@ -156,14 +167,6 @@ struct local_status local_status_last(const struct config *c)
     return local_status_decode(json);
 }
 
-bool status_file_is_unreadable(const struct config *c)
-{
-    json_auto_t *status = NULL;
-    int r = load(c, &status);
-
-    return r < 0 && r != -ENOENT && r != -ENOTDIR;
-}
-
 /* Adds the age of the file to its unstored_ms: the changes have gone on waiting since it was @written. */
 static void age_unstored(const json_t *status, struct timespec written)
 {
@@ -179,9 +182,10 @@ json_t *local_status_read(const struct config *c, struct local_status *ret)
     struct stat st;
     bool has_time = stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0;
     json_auto_t *json = NULL;
+    int r = load(c, &json);
 
-    *ret = (struct local_status){};
-    if (load(c, &json) < 0 || (kill((pid_t)json_field_int(json, "pid"), 0) < 0 && errno != EPERM))
+    *ret = (struct local_status){.unreadable = r < 0 && r != -ENOENT && r != -ENOTDIR};
+    if (r < 0 || (kill((pid_t)json_field_int(json, "pid"), 0) < 0 && errno != EPERM))
         return NULL;
     long long age_s = (long long)time(NULL) - json_field_int(json, "written");
     /* The file is stale after three missed renewals. Setting the wall clock back does not make it stale. */
@@ -195,12 +199,12 @@ json_t *local_status_read(const struct config *c, struct local_status *ret)
     return json_incref(json);
 }
 
-bool status_file_disk_full(const char *directory)
+bool status_file_disk_full(const char *run_dir)
 {
     struct statvfs v;
 
-    if (statvfs(directory, &v) < 0) {
-        unreadable_note(directory, errno);
+    if (statvfs(run_dir, &v) < 0) {
+        unreadable_note(run_dir, errno);
         return false;
     }
     uint64_t blocks = geteuid() == 0 ? v.f_bfree : v.f_bavail; /* some are kept for root */

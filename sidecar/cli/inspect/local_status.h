@@ -10,19 +10,23 @@
 #include "report/view.h"
 
 struct local_status {
-    bool exists; /* false: there is no such status, and all fields are zero */
-    bool fresh;  /* the file is recent: the sidecar writes it at every renewal */
+    bool exists;     /* false: there is no such status, and the fields after the next one are zero */
+    bool unreadable; /* the file may exist, so it is unknown whether a sidecar runs here */
+    bool fresh;      /* the file is recent: the sidecar writes it at every renewal */
     long long pid, age_s, epoch;
     char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
-    bool guardian_up, regression, starting, name_pending, holder_unknown;
+    bool guardian_up, regression, starting, name_pending, holder_unknown, unhealthy;
     char health[ROWS_WORD_MAX + 1], health_text[VIEW_LONG_TEXT_MAX]; /* empty: there is no health_url */
 
     char units[VIEW_UNITS_MAX];
 
     long long reload_at_s;
     char reload_error[VIEW_LONG_TEXT_MAX], waits_for_restart[VIEW_LONG_TEXT_MAX]; /* "a, b" */
-    struct view_watchdog watchdog;
+    struct {
+        bool configured, armed;
+        struct problem fault;
+    } watchdog;
     struct view_floating_ips floating_ips;
 
     struct {
@@ -46,12 +50,12 @@ struct local_status local_status_fresh(const struct config *config);   /* of a s
 struct local_status local_status_running(const struct config *config); /* ... or at least runs */
 struct local_status local_status_last(const struct config *config);    /* ... or has ended */
 
+/* As local_status_running(). But of a stale status it keeps only who wrote it, and when. */
+struct local_status local_status_trusted(const struct config *config);
+
 /* As local_status_running(), and also returns the JSON, or NULL. The caller must json_decref() it. */
 json_t *local_status_read(const struct config *config, struct local_status *ret);
 struct local_status local_status_decode(const json_t *json);
 
-/* Is @directory full? Then even a healthy sidecar cannot write there. */
-bool status_file_disk_full(const char *directory);
-
-/* True if status.json cannot be read, but may exist. Then it is unknown whether a sidecar runs here. */
-bool status_file_is_unreadable(const struct config *config);
+/* Is @run_dir too full for status.json? Then the status of a healthy sidecar is stale. */
+bool status_file_disk_full(const char *run_dir);

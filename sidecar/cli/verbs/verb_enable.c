@@ -533,7 +533,7 @@ static void warn_about_two_controllers(struct enable *e, const struct units *uni
     enable_hooks_warn_about_two(&e->hooks);
     if (!units_any_active(units) || retired_here(e) ||
         (e->config->name[0] &&
-         (service_read_role(e->config, role)[0] || status_file_is_unreadable(e->config))) ||
+         (service_read_role(e->config, role)[0] || local_status_running(e->config).unreadable)) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
     bool other_holds = other_member_holds(e);

@@ -184,8 +184,8 @@ static void print_protection(const struct local_status *s, const char *stalls)
     if (s->pid != 0)
         print_line("guardian:", s->guardian_up ? "running" : "NOT RUNNING");
     if (s->watchdog.configured)
-        print_text("watchdog:", s->watchdog.fault, s->watchdog.armed ? "armed" : "ready");
-    print_text("", s->watchdog.remedy, "");
+        print_text("watchdog:", s->watchdog.fault.text, s->watchdog.armed ? "armed" : "ready");
+    print_text("", s->watchdog.fault.remedy, "");
     if (strcmp(stalls, "ready") == 0)
         print_line("stalls:", "the controller keeps running in a write stall");
     else if (stalls[0])
@@ -211,13 +211,11 @@ static const char *explain_sync_state(const char *state)
     return state;
 }
 
-/* Prints nothing if the line "not leader:" already shows @reason. */
-static void print_problem(const struct local_status *s, const char *title, const char *reason,
-                          const char *remedy)
+static void print_problem(const char *title, const char *text, const char *remedy)
 {
-    if (strstr(s->why_not, reason))
+    if (!text[0])
         return;
-    print_text(title, reason, "");
+    print_text(title, text, "");
     print_text("do:", remedy, "");
 }
 
@@ -231,7 +229,10 @@ static void print_sync(const struct local_status *status)
         return;
     print_line("files:", "%s%s%s", explain_sync_state(s->state), s->changes_wait ? ", for " : "",
                s->changes_wait ? format_age(s->unstored_ms, age) : "");
-    print_problem(status, "because:", s->problem.text, s->problem.remedy);
+    /* The line "not leader:" may have shown it. */
+    if (!condition_is_sentence(s->problem.remedy[0] ? CONDITION_FILES : CONDITION_FILES_UNCHECKED,
+                               s->problem.text, status->why_not))
+        print_problem("because:", s->problem.text, s->problem.remedy);
     head.snapshot = s->snapshot;
     head.age_ms = sub_u64((uint64_t)time(NULL), s->stored_at_s) * 1000;
     head.files = s->files;
@@ -264,7 +265,8 @@ static void print_floating_ips(const struct local_status *s)
     for (const struct view_floating_ip *ip = f->list; ip < f->list + f->count; ip++)
         print_line("address:", "%s is %s%s", ip->address, ip->present ? "on " : "not on this host",
                    ip->present ? ip->interface : "");
-    print_problem(s, "problem:", f->problem, f->remedy);
+    if (!condition_is_sentence(CONDITION_ADDRESS, f->problem, s->why_not))
+        print_problem("problem:", f->problem, f->remedy);
 }
 
 static void print_holder(const struct local_status *s)
@@ -428,7 +430,7 @@ int verb_status(struct session *s)
 
     if (json)
         return show_local_status(s->options, c, &status, json);
-    if (status_file_is_unreadable(c)) {
+    if (status.unreadable) {
         output_error("%s/" RUN_STATUS
                      " cannot be read, so it is unknown whether a sidecar runs on this host; "
                      "asking the database",

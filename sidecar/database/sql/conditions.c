@@ -134,6 +134,13 @@ const char *condition_sentence(const struct condition *c, char *buf, size_t size
     return buf;
 }
 
+bool condition_is_sentence(enum condition_code code, const char *text, const char *sentence)
+{
+    const char *before = kinds[code].before ?: "";
+
+    return starts_with(sentence, before) && starts_with(sentence + strlen(before), text);
+}
+
 const char *condition_claim_error(const char *sentence)
 {
     const char *before = kinds[CONDITION_CANNOT_CLAIM].before;

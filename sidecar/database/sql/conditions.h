@@ -120,6 +120,9 @@ enum condition_code condition_code_of(const char *name);
 bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of @effects */
 const char *condition_sentence(const struct condition *condition, char *buf, size_t size);
 
+/* Is @sentence that of a condition with this code and text? The text may have been cut. */
+bool condition_is_sentence(enum condition_code code, const char *text, const char *sentence);
+
 /*
  * The database's error in the @sentence of CONDITION_CANNOT_CLAIM, as all releases publish it; empty: there
  * is none. The text of that condition has the form "ENDPOINTS: ERROR".

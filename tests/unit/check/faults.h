@@ -222,7 +222,7 @@ FAULT(no_grants, catalog->grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
 FAULT(name_of_ended_member_reused, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");
       members[2].seen_ms = 60000; strcpy(members[2].role, "ended"))
-FAULT(name_without_sidecar, facts.host.sidecar_running = false)
+FAULT(name_without_sidecar, facts.host.status = (struct local_status){0})
 FAULT(member_not_seen, members[2].seen_ms = 9001)
 FAULT(member_not_seen_with_short_ttl, facts.database.row.ttl_ms = 6000; members[2].seen_ms = 3401)
 FAULT(member_ended, members[2].seen_ms = 90001; strcpy(members[2].role, "ended"))
@@ -236,13 +236,13 @@ FAULT(stopped, no_leader(); stopping(); facts.database.summary.unrenewed_ms = 64
 FAULT(retired, no_leader(); facts.database.row.retired = true; strcpy(facts.database.row.retired_by, "node2"))
 FAULT(no_leader_for_long, no_leader(); facts.database.summary.unrenewed_ms = 64000)
 FAULT(no_live_member, no_leader(); for (size_t i = 0; i < 3; i++) members[i].seen_ms = 60000)
-FAULT(check_hook_error, no_live_member(); strcpy(facts.host.role, "boot");
-      strcpy(facts.host.reason, "It stops its controller: exit code 9");
-      strcpy(facts.host.remedy, "run the check hook by hand"))
+FAULT(check_hook_error, no_live_member(); strcpy(facts.host.status.role, "boot");
+      strcpy(facts.host.status.why_not, "It stops its controller: exit code 9");
+      strcpy(facts.host.status.remedy, "run the check hook by hand"))
 FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon: no such table");
       strcpy(facts.host.log_path, "/var/log/cmon.log"))
-FAULT(unhealthy, strcpy(facts.host.health_error, "it answered 404"))
-FAULT(not_healthy_yet, unhealthy(); facts.host.controller_starting = true)
+FAULT(unhealthy, facts.host.status.unhealthy = true; strcpy(facts.host.status.health_text, "it answered 404"))
+FAULT(not_healthy_yet, unhealthy(); facts.host.status.starting = true)
 FAULT(other_member_in_boot, no_leader(); strcpy(members[1].role, "boot");
       strcpy(members[1].why_not, "exit code 9"))
 static void make_node_refuse(size_t i, unsigned error)
@@ -264,17 +264,17 @@ FAULT(no_other_eligible_member, members[1].has_takeover = members[2].has_takeove
       strcpy(members[1].why_not, "The disk is full."))
 FAULT(no_follower_in_time, members[1].takeover_ms = 1700000; members[2].takeover_ms = 160000;
       members[2].member.priority = 0)
-FAULT(no_sidecar, facts.host.sidecar_running = false)
-FAULT(sidecar_frozen, facts.host.status_fresh = false; facts.host.status_age_s = 60)
+FAULT(no_sidecar, facts.host.status = (struct local_status){0})
+FAULT(sidecar_frozen, facts.host.status.fresh = false; facts.host.status.age_s = 60)
 FAULT(state_full, facts.host.state_dir_full = true)
 FAULT(state_read_only, facts.host.state_dir_read_only = true)
-FAULT(run_dir_full, facts.host.status_fresh = false; facts.host.run_dir_full = true;
-      facts.host.status_age_s = 60; strcpy(config.run_dir, "/run/x"))
+FAULT(run_dir_full, facts.host.status.fresh = false; facts.host.run_dir_full = true;
+      facts.host.status.age_s = 60; strcpy(config.run_dir, "/run/x"))
 FAULT(old_build, facts.host.old_build = true)
-FAULT(no_guardian, facts.host.guardian_up = false)
+FAULT(no_guardian, facts.host.status.guardian_up = false)
 FAULT(no_guardian_file, facts.host.guardian_executable = false)
 FAULT(no_launcher, facts.host.launcher_executable = false)
-FAULT(epoch_regressed, facts.host.regression = true)
+FAULT(epoch_regressed, facts.host.status.regression = true)
 static void set_unit_state(const char *state)
 {
     strcpy(config.controller_unit, "cmon.service");
@@ -296,18 +296,19 @@ FAULT(unit_state_unknown, set_unit_state(""))
 static void set_role_and_unit_activity(const char *role, const char *state)
 {
     set_unit_state("disabled");
-    strcpy(facts.host.role, role);
+    strcpy(facts.host.status.role, role);
     strcpy(facts.host.units[0].active_state, state);
 }
 FAULT(unit_runs_on_follower, set_role_and_unit_activity("follower", "active"))
 FAULT(unit_activating_on_follower, set_role_and_unit_activity("follower", "activating"))
 FAULT(unit_runs_without_sidecar, set_role_and_unit_activity("leader", "active");
-      facts.host.sidecar_running = false)
+      facts.host.status = (struct local_status){0})
 static void leave_lease(const char *state)
 {
     set_role_and_unit_activity("", state);
     config.driver = DRIVER_UNIT;
-    facts.host.sidecar_running = facts.host.service_enabled = false;
+    facts.host.status = (struct local_status){};
+    facts.host.service_enabled = false;
     facts.host.service_installed = true;
 }
 FAULT(unit_blocked, leave_lease("inactive"); facts.host.units[0].blocked = true)
@@ -330,7 +331,7 @@ FAULT(address_conflict, strcpy(members[0].detail.network.conflict, "02:00:00:00:
 FAULT(unit_stopped_on_follower, set_role_and_unit_activity("follower", "inactive"))
 static void set_check_result(const char *role, enum controller_state result)
 {
-    strcpy(facts.host.role, role);
+    strcpy(facts.host.status.role, role);
     facts.host.check_hook_ran = true;
     facts.host.check_hook.state = result;
 }
@@ -341,8 +342,9 @@ FAULT(stopped_on_leader, set_check_result("leader", CONTROLLER_STOPPED))
 FAULT(hook_unhealthy, set_check_result("leader", CONTROLLER_UNKNOWN);
       strcpy(facts.host.check_hook.error, "no answer within check_budget"))
 FAULT(hook_while_promoting, set_check_result("promoting", CONTROLLER_STOPPED))
-FAULT(runs_without_sidecar, set_check_result("", CONTROLLER_RUNNING); facts.host.sidecar_running = false)
-FAULT(runs_with_unknown_role, set_check_result("leader", CONTROLLER_RUNNING); facts.host.status_fresh = false)
+FAULT(runs_without_sidecar, set_check_result("", CONTROLLER_RUNNING);
+      facts.host.status = (struct local_status){0})
+FAULT(runs_with_unknown_role, set_check_result("leader", CONTROLLER_RUNNING); facts.host.status.fresh = false)
 FAULT(hook_slow, set_check_result("leader", CONTROLLER_RUNNING);
       facts.host.check_hook.elapsed_ns = 1500 * LEASE_NS_PER_MS)
 
@@ -354,6 +356,6 @@ FAULT(weights_unseen, facts.node_count = 1; set_value(&facts.nodes[0], "wsrep_cl
 FAULT(equal_weights, set_value(&facts.nodes[0], "wsrep_cluster_weight", "3"))
 FAULT(one_node_with_binary_log, set_value(&facts.nodes[1], "version", "10.11.14-MariaDB-log"))
 FAULT(option_waits, strcpy(facts.host.changes.need_restart, "ttl, endpoints"))
-FAULT(holder_not_seen, members[0].seen_ms = 60000; strcpy(facts.host.role, "follower"))
+FAULT(holder_not_seen, members[0].seen_ms = 60000; strcpy(facts.host.status.role, "follower"))
 FAULT(follower_not_watched, members[1].pace = ROWS_PACE_UNKNOWN)
 FAULT(holder_not_watched, holder_not_seen(); members[0].pace = ROWS_PACE_UNKNOWN)

@@ -176,14 +176,11 @@ void fixture_reset(void)
         strcpy(config.endpoints[config.endpoint_count++], facts.nodes[i].endpoint);
     }
     healthy_database();
-    facts.host = (struct host_facts){.sidecar_running = true,
-                                     .status_fresh = true,
-                                     .role = "leader",
-                                     .pid = 77,
-                                     .guardian_up = true,
-                                     .guardian_executable = true,
-                                     .launcher_executable = true,
-                                     .libexec_dir = "/libexec"};
+    facts.host = (struct host_facts){
+        .status = {.exists = true, .fresh = true, .role = "leader", .pid = 77, .guardian_up = true},
+        .guardian_executable = true,
+        .launcher_executable = true,
+        .libexec_dir = "/libexec"};
 }
 
 void set_ttl(unsigned s)

@@ -30,7 +30,8 @@ static void test_stall_with_pulses_is_one_warning(void **state)
     (void)state;
     simulate_stall(EVIDENCE_PULSE);
     facts.nodes[0].unusable_error = CR_SERVER_LOST;
-    strcpy(facts.host.health_error, "no answer");
+    facts.host.status.unhealthy = true;
+    strcpy(facts.host.status.health_text, "no answer");
     assert_int_equal(finding_level_for("writes are stalled; node1 keeps leading"), FINDING_WARN);
     assert_int_equal(findings.level_counts[FINDING_WARN] + findings.level_counts[FINDING_FAIL], 1);
 }
@@ -40,7 +41,7 @@ static void test_stall_without_pulses_fails(void **state)
     (void)state;
     simulate_stall(EVIDENCE_NONE);
     assert_int_equal(finding_level_for("node1 leads until its lease runs out"), FINDING_FAIL);
-    strcpy(facts.host.role, "follower");
+    strcpy(facts.host.status.role, "follower");
     assert_int_equal(finding_level_for("unknown whether node1 still leads"), FINDING_FAIL);
     assert_int_equal(findings.level_counts[FINDING_WARN] + findings.level_counts[FINDING_FAIL], 1);
 }
@@ -92,7 +93,7 @@ static void test_ordinary_set_up_gets_only_a_note(void **state)
     facts.nodes[2].server.instance = facts.nodes[1].server.instance;
     assert_no_warning("reaches 2 of", "not a proxy");
     config.priority = 0;
-    strcpy(facts.host.role, "follower");
+    strcpy(facts.host.status.role, "follower");
     facts.database.freshness.evidence = EVIDENCE_RENEWAL;
     assert_no_warning("not ready to pulse", "leader's host");
 }

@@ -125,7 +125,7 @@ static void test_check_reports_watchdog_that_fails_after_restart(void **state)
     strcpy(config.watchdog, "required");
     facts.host.next_watchdog = (struct problem){"slow", "times"};
     assert_finding(FINDING_FAIL, "after a restart of the sidecar: slow", "times");
-    facts.host.sidecar_running = false;
+    facts.host.status = (struct local_status){0};
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
     strcpy(config.watchdog, "automatic");
     assert_finding(FINDING_WARN, "This host is not reset", "times");
@@ -137,7 +137,7 @@ static void test_check_reports_watchdog_error_of_running_sidecar(void **state)
     (void)state;
     fixture_reset();
     strcpy(config.watchdog, "required");
-    facts.host.watchdog = (struct problem){"slow", "times"};
+    facts.host.status.watchdog.fault = (struct problem){"slow", "times"};
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
 }
 
