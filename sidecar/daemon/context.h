@@ -42,7 +42,9 @@ struct context {
 
     struct conditions conditions; /* changed only through status/condition.h */
     struct counters counters;
-    bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
+    /* Any part may set these. They are acted on after the queued events. */
+    bool heartbeat_due, status_due;
+    bool report_due; /* judge the lease again, and write the status only if that changes a finding */
     bool exiting;
 
     /* Where the hooks run, and what starts them. Constant after the start. */

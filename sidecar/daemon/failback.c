@@ -36,8 +36,35 @@ static bool is_due(const struct failback *f)
     return !f->facts.chosen && wait_left_ns(f) == 0 && lease_rank(f->ctx->lease) == 0;
 }
 
+static void request_if_allowed(const struct client_answer *a, void *userdata)
+{
+    struct failback *f = userdata;
+    const struct config *c = f->ctx->config;
+    const struct client_statement request = {};
+    struct failback_facts facts;
+
+    if (f->since_slow_ns == 0 || !is_possible(f) || strcmp(f->holder, f->ctx->lease->row.holder) != 0)
+        return;
+    if (!failback_decode(client_rows(a), &facts) || facts.epoch != f->ctx->lease->row.version.epoch) {
+        f->since_slow_ns = f->ctx->lease->now.slow_ns;
+        return;
+    }
+    f->facts = facts;
+    f->ctx->status_due = true;
+    if (facts.busy)
+        f->since_slow_ns = f->ctx->lease->now.slow_ns;
+    if (!is_due(f) || timers_job_runs(f->uses.timers))
+        return;
+    log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
+             "lease=%s member=%s leader=%s failures=%" PRIu64, c->name, c->member, f->holder, facts.failures);
+    CLIENT_QUEUE(f->ctx->client, &request, failback_request_statement, c->name, c->member);
+    f->since_slow_ns = 0;
+}
+
 void failback_supervise(struct failback *f)
 {
+    const struct client_statement read = {request_if_allowed, f, .reads = true, .causal = true};
+
     if (!is_possible(f)) {
         f->since_slow_ns = 0;
         return;
@@ -53,30 +80,8 @@ void failback_supervise(struct failback *f)
     if (!begins && !is_due(f))
         return;
     timers_ask_leader(f->uses.timers);
-    client_read_failback_facts(f->ctx->client);
-}
-
-void failback_request_if_allowed(struct failback *f, const struct client_answer *a)
-{
-    struct failback_facts facts;
-
-    if (f->since_slow_ns == 0 || !is_possible(f) || strcmp(f->holder, f->ctx->lease->row.holder) != 0)
-        return;
-    if (!failback_decode(*a->table, &facts) || facts.epoch != f->ctx->lease->row.version.epoch) {
-        f->since_slow_ns = f->ctx->lease->now.slow_ns;
-        return;
-    }
-    f->facts = facts;
-    f->ctx->status_due = true;
-    if (facts.busy)
-        f->since_slow_ns = f->ctx->lease->now.slow_ns;
-    if (!is_due(f) || timers_job_runs(f->uses.timers))
-        return;
-    log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
-             "lease=%s member=%s leader=%s failures=%" PRIu64, f->ctx->config->name, f->ctx->config->member,
-             f->holder, facts.failures);
-    client_request_failback(f->ctx->client);
-    f->since_slow_ns = 0;
+    CLIENT_QUEUE(f->ctx->client, &read, failback_read_statement, f->ctx->config->name,
+                 f->ctx->config->member);
 }
 
 struct view_failback failback_status(const struct failback *f)

@@ -21,5 +21,4 @@ struct failback {
 
 /* Times the wait for a failback, and then asks the database whether one is allowed. Call once a second. */
 void failback_supervise(struct failback *failback);
-void failback_request_if_allowed(struct failback *failback, const struct client_answer *facts);
 struct view_failback failback_status(const struct failback *failback);

@@ -14,6 +14,16 @@ static bool can_take_over_in_time(const struct lease *l)
     return lease_takeover_ns(l) <= lease_timing_failover_ns(&l->config.timing);
 }
 
+/* A newer heartbeat must not be dropped: it may be the last one, which says that the sidecar has ended. */
+static void queue_heartbeat(struct heartbeats *h, const struct statement_heartbeat *beat)
+{
+    const struct client_statement s = {.userdata = h, .if_queued = CLIENT_REPLACE, .is_heartbeat = true};
+    const struct config *c = h->ctx->config;
+
+    CLIENT_QUEUE(h->ctx->client, &s, statement_write_heartbeat, c->name, c->member,
+                 &h->ctx->lease->config.incarnation, beat);
+}
+
 void heartbeats_send(struct heartbeats *h)
 {
     const struct why_not why = why_not_explain(h->uses.why_not);
@@ -28,6 +38,8 @@ void heartbeats_send(struct heartbeats *h)
         .http_port = http_child_port(h->uses.http_child),
         .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
         .ended = ended,
+        .reads_pulse = client_can_read_pulse(h->ctx->client),
+        .shared_ms = client_shared_now_ms(h->ctx->client),
         .address = h->ctx->config->address,
         .role = ended ? "ended" : lease_role_name(h->ctx->lease->role),
         .why_not = lease_controller_starting(h->ctx->lease) ? ROWS_STARTING_TEXT : why.reason,
@@ -44,7 +56,7 @@ void heartbeats_send(struct heartbeats *h)
     if (mode == LEASE_HEARTBEAT_WAIT)
         return;
     detail_publish(h->uses.detail); /* before the heartbeat: the details explain the new role */
-    client_send_heartbeat(h->ctx->client, &beat);
+    queue_heartbeat(h, &beat);
 }
 
 /*

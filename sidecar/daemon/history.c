@@ -12,6 +12,28 @@
 #define PRUNE_TICKS 600 /* seconds between the leader's deletions of old history, done in small parts */
 #define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* writes wait at most this; a quick handover takes less */
 
+void history_log_if_refused(const struct client_answer *a, void *userdata)
+{
+    const struct context *ctx = userdata;
+
+    if (a->outcome == LEASE_RESULT_REFUSED || a->error == ER_LOCK_DEADLOCK)
+        log_warning("history",
+                    "The database refused a history entry or the outcome of a request. It may be missing",
+                    NULL, "lease=%s endpoint=%s error=%u text=%s", ctx->config->name,
+                    a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
+}
+
+static int queue_event(struct context *ctx, struct statement_event event)
+{
+    const struct client_statement s = {history_log_if_refused, ctx, .low_priority = true,
+                                       .precedes_outcomes = true, .must_be_stored = true};
+    uint64_t shared_ms = client_shared_now_ms(ctx->client);
+
+    event.clock_offset_ms = shared_ms == 0 ? 0 : (int64_t)shared_ms - (int64_t)clocks_wall_ms();
+    return CLIENT_QUEUE(ctx->client, &s, statement_insert_event, ctx->config->name,
+                        event.member ?: ctx->config->member, &ctx->lease->config.incarnation, &event);
+}
+
 void history_add(struct history *h, struct statement_event *event)
 {
     event->number = ++h->last_number;
@@ -21,7 +43,7 @@ void history_add(struct history *h, struct statement_event *event)
         h->alarm_count++;
     if (!event->member)
         dashboard_post_event(http_child_buffer(h->uses.http_child), &h->recent, event);
-    if (client_send_event(h->ctx->client, event) == -ENOBUFS)
+    if (queue_event(h->ctx, *event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
                     NULL, "lease=%s what=\"%s\"", h->ctx->config->name, event->what);
 }
@@ -120,23 +142,19 @@ void history_add_lost_leader(struct history *h, enum lease_reason acquired_for)
     history_add(h, &event);
 }
 
-void history_log_if_refused(struct history *h, const struct client_answer *a)
+static void continue_pruning(const struct client_answer *a, void *userdata)
 {
-    if (a->outcome == LEASE_RESULT_REFUSED || a->error == ER_LOCK_DEADLOCK)
-        log_warning("history",
-                    "The database refused a history entry or the outcome of a request. It may be missing",
-                    NULL, "lease=%s endpoint=%s error=%u text=%s", h->ctx->config->name,
-                    a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
+    struct history *h = userdata;
+
+    if (a->outcome == LEASE_RESULT_OK) /* more old events may be left: continue at the next tick */
+        h->prune_ticks = 0;
 }
 
 void history_prune_if_due(struct history *h)
 {
-    if (h->ctx->lease->role == LEASE_LEADER && h->prune_ticks++ % PRUNE_TICKS == 0)
-        client_prune_events(h->ctx->client, (uint32_t)h->ctx->config->history_days);
-}
+    const struct client_statement s = {continue_pruning, h, .low_priority = true};
 
-void history_continue_pruning(struct history *h, const struct client_answer *a)
-{
-    if (a->outcome == LEASE_RESULT_OK) /* more old events may be left: continue at the next tick */
-        h->prune_ticks = 0;
+    if (h->ctx->lease->role == LEASE_LEADER && h->prune_ticks++ % PRUNE_TICKS == 0)
+        CLIENT_QUEUE(h->ctx->client, &s, statement_prune_events, h->ctx->config->name,
+                     (uint32_t)h->ctx->config->history_days);
 }

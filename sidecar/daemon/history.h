@@ -40,10 +40,11 @@ void history_add_lost_leader(struct history *history, enum lease_reason acquired
 /* The wall time of that leader's last sign of life; 0: this sidecar has seen no leader. */
 uint64_t history_last_leader_ms(const struct history *history);
 
-void history_log_if_refused(struct history *history, const struct client_answer *answer);
+/* The callback of a statement that must be stored. Its userdata is the context. */
+void history_log_if_refused(const struct client_answer *answer, void *ctx);
+
 /* On the leader, deletes old events from time to time. Call once a second. */
 void history_prune_if_due(struct history *history);
-void history_continue_pruning(struct history *history, const struct client_answer *answer);
 
 /*
  * Call for each note of the core. Delays history events and heartbeats briefly during a handover. A handover

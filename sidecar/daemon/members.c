@@ -21,7 +21,7 @@ void members_read(struct members *m)
 bool members_accept_list(struct members *m, const struct client_answer *a)
 {
     m->read_causally = a->foreign_incarnation;
-    if (a->foreign_incarnation && !a->causal) {
+    if (a->foreign_incarnation && !a->statement.causal) {
         members_read(m);
         return false;
     }

@@ -111,6 +111,8 @@ static void run_steps(void *userdata)
     notes_raise_rogue_if_due(sc);
     for (const struct statement_event *alarm; (alarm = timers_take_alarm(&sc->timers));)
         notifications_queue_alarm(&sc->notifications, alarm);
+    if (sc->ctx.report_due)
+        status_update_report(&sc->status);
     if (sc->ctx.heartbeat_due)
         heartbeats_send(&sc->heartbeats);
     if (sc->ctx.status_due)
@@ -193,12 +195,6 @@ static void on_probe(struct sidecar *sc, const struct client_answer *a)
     push_and_step(sc, &e);
 }
 
-static void update_report(struct sidecar *sc, const struct client_answer *a)
-{
-    lease_facts_record_answer(&sc->facts, a);
-    status_update_report(&sc->status);
-}
-
 /* The member list is valid only during the client's callback, so the core runs at once. */
 static void on_members(struct sidecar *sc, const struct client_answer *a)
 {
@@ -218,7 +214,7 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
             if (a->member_count == 0)
                 members_read(&sc->members);
         }
-        requests_query_unfinished(&sc->requests);
+        unfinished_query(&sc->unfinished);
         starts_observe_members(&sc->starts);
         if (escapes_observe_members(&sc->escapes))
             copy_watch_search_now(&sc->copy_watch);
@@ -229,7 +225,8 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
         floating_ips_compare_networks(&sc->floating_ips);
     }
     stall_status_track_holder(&sc->stall_status);
-    update_report(sc, a);
+    lease_facts_record_members(&sc->facts, client_rows(a));
+    status_update_report(&sc->status);
 }
 
 static void on_read(struct sidecar *sc, const struct client_answer *a)
@@ -259,16 +256,9 @@ static void on_write(struct sidecar *sc, const struct client_answer *a)
     requests_query_if_announced(&sc->requests, a);
 }
 
-static void post_table(struct sidecar *sc, enum double_buffer_part part, const struct client_answer *a)
-{
-    dashboard_post_table(http_child_buffer(&sc->http_child), part, a->table ? *a->table : NULL,
-                         sc->ctx.clocks.fast_ns);
-}
-
 static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct sidecar *sc = userdata;
-    bool ok = a->outcome == LEASE_RESULT_OK;
 
     if (a->kind != CLIENT_PROBE) {
         errors_report_if_failed(&sc->errors, a);
@@ -282,34 +272,11 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_WRITE: on_write(sc, a); break;
     case CLIENT_PROBE: on_probe(sc, a); break;
     case CLIENT_MEMBERS:
-        if (ok)
+        if (a->outcome == LEASE_RESULT_OK)
             on_members(sc, a);
-        post_table(sc, BUFFER_MEMBERS, a);
+        http_child_post_table(&sc->http_child, BUFFER_MEMBERS, a);
         break;
-    case CLIENT_HISTORY: post_table(sc, BUFFER_HISTORY, a); break;
-    case CLIENT_HANDOVERS: post_table(sc, BUFFER_HANDOVERS, a); break;
-    case CLIENT_CRASH_LOOP:
-    case CLIENT_ALARMS: update_report(sc, a); break;
-    case CLIENT_REQUESTS:
-        if (ok)
-            requests_claim_next(&sc->requests, a);
-        break;
-    case CLIENT_UNFINISHED_REQUESTS:
-        if (ok)
-            requests_abandon_unfinished(&sc->requests, a);
-        break;
-    case CLIENT_CLAIM_REQUEST: requests_execute_if_claimed(&sc->requests, a); break;
-    case CLIENT_FINISH_REQUEST:
-    case CLIENT_EVENT: history_log_if_refused(&sc->history, a); break;
-    case CLIENT_PRUNE: history_continue_pruning(&sc->history, a); break;
-    case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(&sc->failback, a); break;
-    case CLIENT_TIMERS:
-    case CLIENT_WRITE_TIMER: timers_take_answer(&sc->timers, a); break;
-    case CLIENT_FAILBACK_REQUEST:
-    case CLIENT_HEARTBEAT:
-    case CLIENT_DETAIL:
-    case CLIENT_SYNC_REPORT:
-    case CLIENT_ABANDON_REQUESTS: break;
+    case CLIENT_OTHER: client_deliver(a); break;
     }
     run_steps(sc); /* now, because client_dispatch() may deliver another answer before it returns */
     stall_status_track_writes(&sc->stall_status, a);

@@ -36,6 +36,7 @@ void wiring_connect(struct sidecar *sc)
     WIRE(members, &sc->http_child, &sc->monitors);
     WIRE(requests, &sc->floating_ips, &sc->force_stop, &sc->members, &sc->packages, &sc->stops, &sc->sync,
          &sc->timers);
+    WIRE(unfinished, &sc->requests);
     WIRE(hooks, &sc->controller, &sc->escapes, &sc->floating_ips, &sc->guardian, &sc->own_address,
          &sc->requests, &sc->starts, &sc->stops, &sc->timers, &sc->unit_watch);
     WIRE(failback, &sc->timers);

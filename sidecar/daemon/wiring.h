@@ -26,7 +26,8 @@
 #include "daemon/history.h"
 #include "daemon/members.h"
 #include "daemon/reload.h"
-#include "daemon/requests.h"
+#include "daemon/requests/requests.h"
+#include "daemon/requests/unfinished.h"
 #include "daemon/shutdown.h"
 #include "daemon/status/detail.h"
 #include "daemon/status/errors.h"
@@ -82,6 +83,7 @@ struct sidecar {
     struct force_stop force_stop;
     struct members members;
     struct requests requests;
+    struct unfinished unfinished;
     struct hooks hooks;
     struct failback failback;
     struct reload reload;

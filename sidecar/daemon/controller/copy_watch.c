@@ -28,17 +28,29 @@
 static void unwatch(struct copy_suspect *s)
 {
     if (s->fd >= 0)
-        loop_unwatch(s->ctx->loop, s->fd);
+        loop_unwatch(s->watch->ctx->loop, s->fd);
     closep(&s->fd);
     s->fd = -1;
+}
+
+static void on_alarms(const struct client_answer *a, void *userdata)
+{
+    struct open_alarms alarms;
+
+    if (client_rows(a))
+        open_alarms_decode(client_rows(a), &alarms);
+    copy_watch_observe_alarms(userdata, client_rows(a) ? &alarms : NULL);
 }
 
 static void on_suspect_end(void *userdata)
 {
     struct copy_suspect *s = userdata;
+    const struct context *ctx = s->watch->ctx;
+    const struct client_statement read = {on_alarms, s->watch, .reads = true, .low_priority = true};
 
     unwatch(s);
-    if (!s->alarm_seen || client_read_alarms(s->ctx->client) < 0)
+    if (!s->alarm_seen ||
+        CLIENT_QUEUE(ctx->client, &read, statement_format, OPEN_ALARM_KINDS_SQL, ctx->config->name) < 0)
         s->origin = 0;
 }
 
@@ -50,7 +62,7 @@ static void watch_suspect(struct copy_watch *w, const struct copy *c)
         s++;
     if (s->origin != 0 || c->origin == 0)
         return;
-    *s = (struct copy_suspect){w->ctx, .fd = pidref_open(c->process)};
+    *s = (struct copy_suspect){w, .fd = pidref_open(c->process)};
     if (s->fd >= 0 && loop_watch(w->ctx->loop, s->fd, on_suspect_end, s) >= 0)
         s->origin = c->origin;
     else

@@ -21,7 +21,7 @@ struct copy_origins {
  * After its end it only says that the operator has seen the alarm.
  */
 struct copy_suspect {
-    struct context *ctx;
+    struct copy_watch *watch;
     uint64_t origin; /* 0: this entry is free */
     int fd; /* its pidfd; -1: it has ended, and the next read of the alarms is the last that counts */
     bool alarm_seen;

@@ -17,7 +17,7 @@
 #include "daemon/controller/stops.h"
 #include "daemon/controller/timers.h"
 #include "daemon/controller/unit_watch.h"
-#include "daemon/requests.h"
+#include "daemon/requests/requests.h"
 #include "daemon/status/own_address.h"
 #include "util/clocks.h"
 #include "util/format.h"

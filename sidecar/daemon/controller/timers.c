@@ -14,7 +14,6 @@
 
 #define READ_AGAIN_NS  (50 * NS_PER_MS)
 #define STOP_RECORD_NS NS_PER_S /* a release may overtake the last leader's rows by this much */
-#define TAG_DELETE     UINT64_MAX
 
 #define UTC_TEXT(ms) format_utc((time_t)((ms) / 1000), "%Y-%m-%d %H:%M:%S", (char[FORMAT_TIME_SIZE]){""})
 
@@ -80,13 +79,36 @@ static void report_run(struct timers *all, struct timer *t, enum timer_outcome o
                   outcome == TIMER_KILLED ? "was killed" : "may not have finished"));
 }
 
+static void send_rows(struct timers *all);
+
+static void on_row_written(const struct client_answer *a, void *userdata)
+{
+    struct timers *all = userdata;
+    struct timer *t = &all->list[a->statement.tag];
+    bool is_final =
+        a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH || answer_permanent(a->error);
+
+    t->sending--;
+    t->unsent = t->unsent || !is_final;
+    if (is_final)
+        send_rows(all);
+}
+
+/* The row is stored after the events that are queued already. */
+static int queue_row(struct timers *all, const struct timer *t)
+{
+    const struct client_statement s = {on_row_written, all, (uint64_t)(t - all->list), .low_priority = true,
+                                       .precedes_outcomes = true};
+
+    return CLIENT_QUEUE(all->ctx->client, &s, timer_write_statement, all->ctx->config->name, &t->row);
+}
+
 /* A stall must not fill the queue. But the row of a stop never waits, because the sidecar may end. */
 static void send_rows(struct timers *all)
 {
     TIMERS_FOREACH(t, all)
     {
-        if (!t->unsent || (t->sending > 0 && t->row.stopped_ms == 0) ||
-            client_write_timer(all->ctx->client, (uint64_t)(t - all->list), &t->row) < 0)
+        if (!t->unsent || (t->sending > 0 && t->row.stopped_ms == 0) || queue_row(all, t) < 0)
             continue;
         t->unsent = false;
         t->sending++;
@@ -183,6 +205,15 @@ bool timers_delay_start(const struct timers *all)
            clocks_boot_ns() - all->began_ns < all->ctx->config->timing.ttl_ns / 4;
 }
 
+static void take_table(const struct client_answer *a, void *userdata);
+
+static void queue_read(struct timers *all)
+{
+    const struct client_statement s = {take_table, all, .reads = true, .causal = true};
+
+    CLIENT_QUEUE(all->ctx->client, &s, statement_format, TIMER_READ_SQL, all->ctx->config->name);
+}
+
 /* The timer also wakes the loop when the start may wait no longer. */
 static void read_table(void *userdata)
 {
@@ -190,7 +221,7 @@ static void read_table(void *userdata)
 
     if (all->phase != TIMERS_READING)
         return;
-    client_read_timers(all->ctx->client);
+    queue_read(all);
     if (timers_delay_start(all))
         loop_set_timer(all->ctx->loop, TIMER_JOBS, READ_AGAIN_NS, read_table, all);
 }
@@ -279,6 +310,7 @@ static void begin_recording(struct timers *all)
 /* Our own last row may be newer than the stored one. */
 static void take_rows(struct timers *all, const struct table *table)
 {
+    const struct client_statement deletion = {.low_priority = true, .precedes_outcomes = true};
     struct timer_row row;
 
     TIMERS_FOREACH(t, all)
@@ -293,7 +325,8 @@ static void take_rows(struct timers *all, const struct table *table)
         struct timer *t = find_timer(all, row.name);
 
         if (!t)
-            client_delete_timer(all->ctx->client, TAG_DELETE, row.name);
+            CLIENT_QUEUE(all->ctx->client, &deletion, timer_delete_statement, all->ctx->config->name,
+                         row.name);
         else if (is_valid &&
                  (row.epoch > t->row.epoch || (row.epoch == t->row.epoch && t->row.stopped_ms == 0)))
             t->row = row;
@@ -308,9 +341,10 @@ static bool expects_stop_record(struct timers *all)
     return false;
 }
 
-static void take_table(struct timers *all, const struct client_answer *a)
+static void take_table(const struct client_answer *a, void *userdata)
 {
-    const struct table *table = a->outcome == LEASE_RESULT_OK ? *a->table : NULL;
+    struct timers *all = userdata;
+    const struct table *table = client_rows(a);
     struct timer_row running;
 
     if (!table && !answer_absent(a->error))
@@ -393,22 +427,6 @@ void timers_tick(struct timers *all)
     send_rows(all);
 }
 
-void timers_take_answer(struct timers *all, const struct client_answer *a)
-{
-    if (a->kind == CLIENT_TIMERS) {
-        take_table(all, a);
-    } else if (a->request != TAG_DELETE) {
-        struct timer *t = &all->list[a->request];
-        bool is_final = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
-                        answer_permanent(a->error);
-
-        t->sending--;
-        t->unsent = t->unsent || !is_final;
-        if (is_final)
-            send_rows(all);
-    }
-}
-
 bool timers_job_runs(const struct timers *all)
 {
     if (!all->ctx->lease->holding)
@@ -422,7 +440,7 @@ bool timers_job_runs(const struct timers *all)
 void timers_ask_leader(struct timers *all)
 {
     if (all->count > 0)
-        client_read_timers(all->ctx->client);
+        queue_read(all);
 }
 
 void timers_init(struct timers *all)

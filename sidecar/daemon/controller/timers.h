@@ -12,6 +12,7 @@
 #include "controller/systemd/timer_run.h"
 #include "daemon/context.h"
 #include "database/client/client.h"
+#include "database/sql/timer.h"
 
 #define TIMERS_NOTICES_MAX 16 /* of one step; the history has all */
 
@@ -69,9 +70,6 @@ void timers_observe(struct timers *timers, const struct timer_run *run);
 
 /* An alarm that the history has, and the webhooks still lack; NULL: none. Valid until the next call here. */
 const struct statement_event *timers_take_alarm(struct timers *timers);
-
-/* For CLIENT_TIMERS and CLIENT_WRITE_TIMER. */
-void timers_take_answer(struct timers *timers, const struct client_answer *answer);
 
 /* Does a job run? A follower knows that as of its last timers_ask_leader(). */
 bool timers_job_runs(const struct timers *timers);

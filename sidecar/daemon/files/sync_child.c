@@ -89,8 +89,10 @@ static void publish_for_worker(struct sync_child *c, const struct problem *probl
     c->published_ns = clocks_boot_ns();
     const struct statement_sync_report report =
         store_make_sync_report(&status, (struct sync_position){0}, c->published_ns);
+    const struct client_statement s = {.userdata = c, .if_queued = CLIENT_REFUSE};
 
-    client_report_sync(c->ctx->client, &report);
+    CLIENT_QUEUE(c->ctx->client, &s, statement_report_sync, c->ctx->config->name, c->ctx->config->member,
+                 &report);
 }
 
 /*

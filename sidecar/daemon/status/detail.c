@@ -14,6 +14,7 @@
 #include "daemon/status/condition.h"
 #include "daemon/status/fitness.h"
 #include "util/advice.h"
+#include "util/build_version.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -289,7 +290,10 @@ void detail_publish(struct detail *dt)
 
     if (d.digest == dt->sent_digest && (is_stored || is_under_way))
         return;
-    if (client_send_detail(dt->ctx->client, &d) != 0)
+    const struct client_statement s = {.userdata = dt, .if_queued = CLIENT_REPLACE};
+
+    if (CLIENT_QUEUE(dt->ctx->client, &s, member_detail_statement, c->name, c->member, build_version, &d,
+                     client_shared_now_ms(dt->ctx->client)) < 0)
         return;
     dt->sent_digest = d.digest;
     dt->sent_ns = now_ns;

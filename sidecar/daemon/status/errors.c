@@ -81,7 +81,7 @@ static bool shows_open_lease(const struct errors *e, const struct client_answer 
     if (a->kind == CLIENT_READ)
         return a->outcome == LEASE_RESULT_NO_ROW ||
                (a->outcome == LEASE_RESULT_OK && e->load_code == WORKER_ERROR_RESTORED);
-    return (a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT) &&
+    return (a->kind == CLIENT_WRITE || a->statement.is_heartbeat) &&
            (a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH);
 }
 

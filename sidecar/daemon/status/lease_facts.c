@@ -19,23 +19,66 @@ static struct crash_loop_window configured_window(const struct known_facts *k)
     return crash_loop_window(&k->ctx->config->timing, k->ctx->config->restart_window_ns);
 }
 
+/* Here and below, a failed read leaves the previous result in place. */
+void lease_facts_record_members(struct known_facts *k, const struct table *table)
+{
+    if (!table)
+        return;
+    rows_hold_decode(table, ROWS_COLUMN_HOLD, &k->summary.hold);
+    k->members_read_ns = clocks_boot_ns();
+}
+
+static void record_alarms(const struct client_answer *a, void *userdata)
+{
+    struct known_facts *k = userdata;
+    const struct table *table = client_rows(a);
+
+    if (table) {
+        open_alarms_decode(table, &k->summary.alarms);
+        k->alarms_read_ns = clocks_boot_ns();
+    }
+    copy_watch_observe_alarms(k->uses.copy_watch, table ? &k->summary.alarms : NULL);
+    k->ctx->report_due = true;
+}
+
+static void record_crashes(const struct client_answer *a, void *userdata)
+{
+    struct known_facts *k = userdata;
+    const struct table *table = client_rows(a);
+
+    k->ctx->report_due = true;
+    if (!table)
+        return;
+    crash_loop_decode(table, configured_window(k), &k->summary.crash_loop);
+    /*
+     * A crash may reach the history after the new epoch is visible. So if there are crashes, query twice
+     * before this epoch counts as known.
+     */
+    if (k->summary.crash_loop.crashes == 0 || k->answered_epoch == k->queried_epoch)
+        k->known_epoch = k->queried_epoch;
+    k->answered_epoch = k->queried_epoch;
+}
+
 /*
  * Queries the crashes only when the epoch has changed, because each restart after a crash raises it. Also
  * repeats the query during a known crash loop, to notice its end.
  */
 static void query_crashes_if_due(struct known_facts *k, const struct lease_report *report)
 {
+    const struct client_statement s = {record_crashes, k, .reads = true, .low_priority = true};
     bool at_rest = report_has(report, REPORT_LEADER) && !report_has(report, REPORT_CRASH_LOOP);
 
     if (++k->ticks % CRASHES_QUERY_TICKS != 0 ||
         (k->known_epoch == k->ctx->lease->epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
         return;
-    if (client_read_crash_loop(k->ctx->client, configured_window(k)) == 0)
+    if (CLIENT_QUEUE(k->ctx->client, &s, crash_loop_statement, k->ctx->config->name, configured_window(k)) ==
+        0)
         k->queried_epoch = k->ctx->lease->epoch_seen;
 }
 
 void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *report)
 {
+    const struct client_statement s = {record_alarms, k, .reads = true, .low_priority = true};
     uint64_t now_ns = clocks_boot_ns();
     uint64_t own_alarms = history_alarm_count(k->uses.history);
     uint64_t interval_ns = k->summary.alarms.total > 0 ? OPEN_ALARMS_INTERVAL_NS : ALARMS_INTERVAL_NS;
@@ -45,35 +88,10 @@ void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *
     query_crashes_if_due(k, report);
     if ((k->alarms_asked_ns == 0 || own_alarms != k->own_alarms ||
          now_ns - k->alarms_asked_ns >= interval_ns) &&
-        client_read_alarms(k->ctx->client) == 0) {
+        CLIENT_QUEUE(k->ctx->client, &s, statement_format, OPEN_ALARM_KINDS_SQL, k->ctx->config->name) == 0) {
         k->alarms_asked_ns = now_ns;
         k->own_alarms = own_alarms;
     }
-}
-
-/* Stores the result of a query. A failed query leaves the previous result in place. */
-void lease_facts_record_answer(struct known_facts *k, const struct client_answer *a)
-{
-    const struct table *table = a->outcome == LEASE_RESULT_OK && a->table ? *a->table : NULL;
-
-    if (table && a->kind == CLIENT_MEMBERS) {
-        rows_hold_decode(table, ROWS_COLUMN_HOLD, &k->summary.hold);
-        k->members_read_ns = clocks_boot_ns();
-    } else if (table && a->kind == CLIENT_ALARMS) {
-        open_alarms_decode(table, &k->summary.alarms);
-        k->alarms_read_ns = clocks_boot_ns();
-    } else if (table && a->kind == CLIENT_CRASH_LOOP) {
-        crash_loop_decode(table, configured_window(k), &k->summary.crash_loop);
-        /*
-         * A crash may reach the history after the new epoch is visible. So if there are crashes, query twice
-         * before this epoch counts as known.
-         */
-        if (k->summary.crash_loop.crashes == 0 || k->answered_epoch == k->queried_epoch)
-            k->known_epoch = k->queried_epoch;
-        k->answered_epoch = k->queried_epoch;
-    }
-    if (a->kind == CLIENT_ALARMS)
-        copy_watch_observe_alarms(k->uses.copy_watch, table ? &k->summary.alarms : NULL);
 }
 
 /* Corrects @hold, as last read from the database. We hold the lease, so our own state in @v is newer. */

@@ -32,7 +32,7 @@ struct known_facts {
 /* Queries the open alarms and the recent crashes when that is due. Call once a second, with the last @report.
  */
 void lease_facts_query_if_due(struct known_facts *facts, const struct lease_report *report);
-void lease_facts_record_answer(struct known_facts *facts, const struct client_answer *answer);
+void lease_facts_record_members(struct known_facts *facts, const struct table *members);
 
 /* Judges the lease's health from the status snapshot @view, and writes the result to view->report. */
 void lease_facts_make_report(struct known_facts *facts, struct view *view);

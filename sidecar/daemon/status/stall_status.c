@@ -35,7 +35,7 @@ static uint64_t holder_last_heartbeat_ns(const struct stall_status *s)
 
 void stall_status_track_writes(struct stall_status *s, const struct client_answer *a)
 {
-    bool is_write = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
+    bool is_write = a->kind == CLIENT_WRITE || a->statement.is_heartbeat;
 
     if (s->written_fast_ns == 0 || (is_write && !stall_status_is_stall_error(a->error))) {
         clocks_sample(&s->ctx->clocks);

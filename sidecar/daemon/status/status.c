@@ -284,6 +284,7 @@ static uint64_t digest_of(const struct lease_report *report)
 
 void status_update_report(struct status *s)
 {
+    s->ctx->report_due = false;
     collect_and_post(s, true);
     if (digest_of(&s->view.report) != s->written_report && !s->ctx->lease->exited)
         s->ctx->status_due = true;

@@ -12,6 +12,7 @@
 #include "daemon/status/condition.h"
 #include "daemon/status/errors.h"
 #include "daemon/web/http_protocol.h"
+#include "optional/web/http/dashboard.h"
 #include "optional/web/http/keypair.h"
 #include "optional/web/http/server.h"
 #include "util/format.h"
@@ -104,6 +105,21 @@ static void log_confine_gaps(struct http_child *h, int gaps)
                     NULL, "lease=%s", h->ctx->config->name);
 }
 
+void http_child_post_table(struct http_child *h, enum double_buffer_part part, const struct client_answer *a)
+{
+    dashboard_post_table(h->double_buffer, part, *a->table, h->ctx->clocks.fast_ns);
+}
+
+static void post_handovers(const struct client_answer *a, void *userdata)
+{
+    http_child_post_table(userdata, BUFFER_HANDOVERS, a);
+}
+
+static void post_history(const struct client_answer *a, void *userdata)
+{
+    http_child_post_table(userdata, BUFFER_HISTORY, a);
+}
+
 static void read_history_if_due(struct http_child *h)
 {
     uint64_t now = clocks_boot_ns();
@@ -111,7 +127,7 @@ static void read_history_if_due(struct http_child *h)
     if (h->ctx->exiting || now - h->history_read_ns < HISTORY_EVERY_NS)
         return;
     h->history_read_ns = now;
-    client_read_for_dashboard(h->ctx->client);
+    client_read_for_dashboard(h->ctx->client, post_handovers, post_history, h);
 }
 
 /* False: the report is invalid, or exceeds a rate limit. */

@@ -43,6 +43,10 @@ void http_child_supervise(struct http_child *http_child);
 void http_child_reload(struct http_child *http_child);
 void http_child_end(struct http_child *http_child);
 
+/* Passes the result of a read to the dashboard. */
+void http_child_post_table(struct http_child *http_child, enum double_buffer_part part,
+                           const struct client_answer *answer);
+
 /* The HTTP port to publish in the member table; 0: HTTP is not served. */
 uint16_t http_child_port(const struct http_child *http_child);
 

@@ -50,23 +50,6 @@ static void insert(struct background_queue *queue, const struct background_queue
     queue->entries[at] = *entry;
 }
 
-static bool is_read(enum client_kind kind)
-{
-    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
-           kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS ||
-           kind == CLIENT_TIMERS;
-}
-
-static bool is_queued_only_once(enum client_kind kind)
-{
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_SYNC_REPORT ||
-           kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
-}
-
-/*
- * Replaces an unsent heartbeat, or write to member_detail, by the newer one. The newer one must not be
- * dropped: it may be the last heartbeat, which says that the sidecar has ended.
- */
 static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
     char *copy = strdup(sql);
@@ -78,21 +61,17 @@ static int replace_sql(struct background_queue_entry *entry, const char *sql)
     return 0;
 }
 
-int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
-                          bool causal, const char *sql)
+int background_queue_push(struct background_queue *queue, const struct client_statement *s, const char *sql)
 {
     struct background_queue_entry entry = {
-        .kind = kind,
-        .request = request,
-        .causal = causal,
-        .deferred = queue->deferred,
-        .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
-                        kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_WRITE_TIMER};
+        .statement = *s, .deferred = queue->deferred, .low_priority = s->low_priority};
 
-    for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
-        if (queue->entries[i].kind != kind)
+    for (size_t i = 0; (s->reads || s->if_queued != CLIENT_ADD) && i < queue->count; i++) {
+        const struct client_statement *queued = &queue->entries[i].statement;
+
+        if (queued->on_answer != s->on_answer || queued->userdata != s->userdata)
             continue;
-        if (kind != CLIENT_HEARTBEAT && kind != CLIENT_DETAIL)
+        if (s->reads || s->if_queued == CLIENT_REFUSE)
             return -EALREADY;
         if (i > 0 || !queue->first_sent)
             return replace_sql(&queue->entries[i], sql);
@@ -106,8 +85,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
      * are queued while we hold the queue back (client_defer_background()) get normal priority, and are stored
      * before that outcome.
      */
-    if (queue->deferred && (kind == CLIENT_EVENT || kind == CLIENT_WRITE_TIMER) &&
-        !queue->low_priority_paused)
+    if (queue->deferred && s->precedes_outcomes && !queue->low_priority_paused)
         entry.low_priority = false;
     entry.sql = strdup(sql);
     if (!entry.sql)
@@ -136,8 +114,9 @@ void background_queue_send(struct background_queue *queue)
     if (queue->count == 0 || queue->first_sent || queue->paused || (queue->deferred && first->deferred) ||
         (first->low_priority && queue->low_priority_paused))
         return;
-    int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
-                         is_read(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
+    int r =
+        route_submit(queue->route, CLIENT_BACKGROUND, 0, first->statement.reads ? WORKER_READ : WORKER_WRITE,
+                     first->statement.causal, first->sql);
     queue->first_sent = r == 0;
     queue->sent_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
     if (r < 0 && r != -EBUSY)
@@ -174,28 +153,9 @@ static void decode_members(struct background_queue *queue, const struct table *t
     answer->member_count = queue->member_count = count;
 }
 
-static size_t decode_requests(struct background_queue *queue, const struct table *table)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < table->rows && count < CLIENT_REQUESTS_MAX; i++)
-        if (rows_request_decode(table, i, &queue->requests[count]))
-            count++;
-    return count;
-}
-
-/* True for history events and the outcomes of requests: operators read them later, so none may be lost. */
-static bool must_be_stored(enum client_kind kind)
-{
-    return kind == CLIENT_EVENT || kind == CLIENT_FINISH_REQUEST;
-}
-
-/*
- * Events and the outcomes of requests are retried until they are stored, because operators need them most
- * after an outage. Both are safe to send twice, so they are also retried after a lost answer.
- */
 static bool should_retry(struct background_queue_entry *entry, const struct worker_result *result)
 {
-    if (!must_be_stored(entry->kind))
+    if (!entry->statement.must_be_stored)
         return false;
     if (worker_result_suspects_node(result))
         return true;
@@ -211,7 +171,8 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
 static void complete_first(struct background_queue *queue, size_t endpoint, struct worker_result *result)
 {
     struct background_queue_entry entry = take_first(queue);
-    struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
+    struct client_answer answer = {.kind = entry.statement.userdata == queue ? CLIENT_MEMBERS : CLIENT_OTHER,
+                                   .statement = entry.statement};
 
     if (should_retry(&entry, result)) {
         entry.low_priority = true;
@@ -222,12 +183,8 @@ static void complete_first(struct background_queue *queue, size_t endpoint, stru
     free(entry.sql);
     route_fill_answer(queue->route, endpoint, result, &answer);
     answer.table = &result->table;
-    if (result->table && entry.kind == CLIENT_MEMBERS) {
+    if (result->table && answer.kind == CLIENT_MEMBERS)
         decode_members(queue, result->table, &answer);
-    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED_REQUESTS)) {
-        answer.requests = queue->requests;
-        answer.request_count = decode_requests(queue, result->table);
-    }
     queue->callback(&answer, queue->userdata);
 }
 
@@ -245,7 +202,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     } else if (result->error == WORKER_ERROR_STALLED) {
         route_stall_move_away(queue->route, CLIENT_BACKGROUND);
     } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->first_sent &&
-               queue->entries[0].kind == CLIENT_HEARTBEAT) {
+               queue->entries[0].statement.is_heartbeat) {
         /* A state transfer or a backup locks the whole node. Move: without heartbeats we would seem dead. */
         route_stall_set_suspect(queue->route, endpoint);
         route_stall_move_away(queue->route, CLIENT_BACKGROUND);
@@ -257,7 +214,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 void background_queue_end_if_cut_off(struct background_queue *queue)
 {
     const struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
-    struct worker_result result = worker_cut_off_result(!is_read(queue->entries[0].kind));
+    struct worker_result result = worker_cut_off_result(!queue->entries[0].statement.reads);
 
     if (queue->first_sent && !c->worker)
         complete_first(queue, c->endpoint, &result);
@@ -268,7 +225,7 @@ size_t background_queue_unstored_count(const struct background_queue *queue)
     size_t count = 0;
 
     for (size_t i = 0; i < queue->count; i++)
-        count += must_be_stored(queue->entries[i].kind);
+        count += queue->entries[i].statement.must_be_stored;
     return count;
 }
 
@@ -284,7 +241,7 @@ void background_queue_tick(struct background_queue *queue)
 
     if (queue->first_sent && silent_ns > route_slow_timeout_ns(queue->route) && silent_ns > SILENCE_MIN_NS &&
         !irreplaceable) {
-        struct worker_result result = worker_timeout_result(c->worker, !is_read(queue->entries[0].kind));
+        struct worker_result result = worker_timeout_result(c->worker, !queue->entries[0].statement.reads);
 
         queue->dropped++;
         if (result.outcome == LEASE_RESULT_UNKNOWN)

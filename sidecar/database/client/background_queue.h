@@ -12,16 +12,10 @@
 #include "database/sql/shared_time.h"
 
 struct background_queue_entry {
-    enum client_kind kind;
-    uint64_t request;
+    struct client_statement statement; /* if its userdata is the queue, it reads the members */
     unsigned tries;
-    bool causal; /* a read that waits for what was committed before it on any node */
-    /*
-     * Set for writing, pruning and reading events. Also set for a request's outcome if we retry it, or if an
-     * earlier run of the sidecar claimed the request.
-     */
-    bool low_priority;
-    bool deferred; /* queued during background_queue_defer(true); waits until that ends */
+    bool low_priority; /* at present: a retry sets it, and background_queue_defer() clears it */
+    bool deferred;     /* queued during background_queue_defer(true); waits until that ends */
     char *sql;
 };
 
@@ -45,19 +39,15 @@ struct background_queue {
     struct sightings sightings;
     struct shared_time shared_time;
     bool can_read_pulse; /* the pulse table of our lease exists, and we may read it */
-    struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 
 void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
                            void *userdata);
 void background_queue_deinit(struct background_queue *queue);
 
-/*
- * Queues one statement. A heartbeat replaces an unsent heartbeat. Returns 0, -EALREADY (this kind is already
- * queued), -ENOBUFS or -ENOMEM.
- */
-int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
-                          bool causal, const char *sql);
+/* See client_queue(). */
+int background_queue_push(struct background_queue *queue, const struct client_statement *statement,
+                          const char *sql);
 
 /* Sends the first entry, if possible. */
 void background_queue_send(struct background_queue *queue);
@@ -68,7 +58,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 /* Ends the running statement if its connection was closed. */
 void background_queue_end_if_cut_off(struct background_queue *queue);
 
-/* The number of history events and request outcomes that still wait to be written to the database. */
+/* The number of queued statements that must be stored. */
 size_t background_queue_unstored_count(const struct background_queue *queue);
 
 /* Handles timeouts and retries. */

@@ -535,8 +535,11 @@ void client_get_rehearsal_result(const struct client *client, struct client_rehe
     rehearsal_get_result(&client->rehearsal, ret);
 }
 
-void client_read_for_dashboard(struct client *client)
+void client_read_for_dashboard(struct client *client, client_callback on_handovers,
+                               client_callback on_history, void *userdata)
 {
+    client->dashboard_reads.handovers = (struct client_statement){on_handovers, userdata, .reads = true};
+    client->dashboard_reads.history = (struct client_statement){on_history, userdata, .reads = true};
     dashboard_reads_start(&client->dashboard_reads);
 }
 

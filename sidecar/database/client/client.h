@@ -15,11 +15,10 @@
  * The client decides nothing about the lease and never logs. The caller runs one lease statement at a time
  * (otherwise client_read_lease and client_write_lease return -EBUSY), and calls client_cancel() on a timeout.
  *
- * Background statements are queued, and client_tick() times them out. Events have the lowest priority and get
- * -ENOBUFS before they can fill the queue. After a temporary error, an event or a request's outcome is
- * retried about once a second. A permanent error is reported at once.
+ * Background statements are queued, and client_tick() times them out. After a temporary error, one that must
+ * be stored is retried about once a second. A permanent error is reported at once.
  *
- * Each accepted call gets exactly one callback, unless its id is cancelled. Callbacks come from
+ * Each accepted call gets exactly one callback, unless it is cancelled or replaced. Callbacks come from
  * client_dispatch(), client_tick() or client_set_endpoints(), never from the call itself. A callback may call
  * any function here except client_free().
  *
@@ -32,10 +31,10 @@
 #include "database/facts/sightings.h"
 #include "database/link/answer.h"
 #include "database/link/endpoint.h"
+#include "database/link/worker.h"
 #include "database/sql/pulse.h"
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
-#include "database/sql/timer.h"
 #include "lease/core/lease.h"
 
 /* An idle spare connection is pinged this often. If it died unnoticed, a move to it would cost a timeout. */
@@ -44,7 +43,6 @@
 #define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
 #define CLIENT_ANY_ENDPOINT  CLIENT_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
-#define CLIENT_REQUESTS_MAX  16
 #define CLIENT_TEXT_MAX      255
 
 struct client_config {
@@ -71,34 +69,35 @@ struct client_config {
     uint64_t probe_idle_ns; /* an unused connection of client_probe() is closed after this time */
 };
 
-enum client_kind {
-    CLIENT_READ,
-    CLIENT_WRITE,
-    CLIENT_HEARTBEAT,
-    CLIENT_DETAIL,
-    CLIENT_SYNC_REPORT,
-    CLIENT_MEMBERS,
-    CLIENT_REQUESTS,
-    CLIENT_CLAIM_REQUEST,
-    CLIENT_FINISH_REQUEST,
-    CLIENT_UNFINISHED_REQUESTS,
-    CLIENT_ABANDON_REQUESTS,
-    CLIENT_EVENT,
-    CLIENT_PRUNE,
-    CLIENT_HISTORY,
-    CLIENT_HANDOVERS,
-    CLIENT_CRASH_LOOP,
-    CLIENT_ALARMS,
-    CLIENT_FAILBACK_FACTS,
-    CLIENT_FAILBACK_REQUEST,
-    CLIENT_TIMERS,
-    CLIENT_WRITE_TIMER,
-    CLIENT_PROBE,
+struct client_answer;
+typedef void (*client_callback)(const struct client_answer *answer, void *userdata);
+
+/* How a background statement is sent, and who gets its answer. */
+struct client_statement {
+    client_callback on_answer; /* may be NULL */
+    void *userdata;
+    uint64_t tag; /* for the callback, such as the id of a row */
+
+    bool reads;
+    bool causal; /* a read that waits for what was committed before it on any node */
+    /*
+     * What to do if a statement with the same callback and userdata is queued or running. A read is always
+     * refused then. One that already runs is not replaced, but followed.
+     */
+    enum { CLIENT_ADD, CLIENT_REFUSE, CLIENT_REPLACE } if_queued;
+    bool low_priority;      /* it waits for all others, and may not use the last slots of the queue */
+    bool precedes_outcomes; /* ... but not while client_defer_background() holds the queue back */
+    bool must_be_stored;    /* it is safe to send twice, and is retried, also after a lost answer */
+    bool is_heartbeat;      /* if a lock blocks it, the connection moves to another node */
 };
+
+/* The answers to the first four are events for the core. */
+enum client_kind { CLIENT_READ, CLIENT_WRITE, CLIENT_PROBE, CLIENT_MEMBERS, CLIENT_OTHER };
 
 struct client_answer {
     enum client_kind kind;
-    uint32_t id; /* the caller's id of a read, write or probe; else 0 */
+    struct client_statement statement; /* of a background statement; else zero */
+    uint32_t id;                       /* the caller's id of a read, write or probe; else 0 */
     /*
      * OK, or REFUSED: the statement failed and changed nothing. A read of the lease may give NO_ROW. A write
      * may give UNKNOWN: it may be applied, even later. It gives MISMATCH if it changed no row: the lease row
@@ -118,21 +117,28 @@ struct client_answer {
     bool denied;                        /* for a write: refused for a reason that all nodes share */
     bool requests_known;                /* for a write: requests_open is valid */
     bool requests_open;                 /* there are unclaimed requests */
-    uint64_t request;                   /* the id of the claimed or finished request */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
-    bool causal;              /* for members: the read waited for all earlier commits of the cluster */
     bool foreign_incarnation; /* for members: another sidecar process wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
     const char *drift;      /* for members: how our files differ from the leader's; NULL: we have no row */
-    const struct rows_request *requests; /* unclaimed or unfinished, oldest first; during the callback only */
-    size_t request_count;
     /* The raw result of a read. To keep it after the callback, copy the pointer and set *table to NULL. */
     struct table **table;
 };
 
-typedef void (*client_callback)(const struct client_answer *answer, void *userdata);
+/* The rows of a background read; NULL: it has failed. */
+static inline const struct table *client_rows(const struct client_answer *answer)
+{
+    return answer->outcome == LEASE_RESULT_OK ? *answer->table : NULL;
+}
+
+/* Passes @answer on to the callback of its statement. The client's own callback decides when. */
+static inline void client_deliver(const struct client_answer *answer)
+{
+    if (answer->statement.on_answer)
+        answer->statement.on_answer(answer, answer->statement.userdata);
+}
 
 enum client_connection_role {
     CLIENT_LEASE,
@@ -241,35 +247,27 @@ void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);
 void client_get_rehearsal_result(const struct client *client, struct client_rehearsal_result *ret);
 
-/* These queue a statement. 0, -ENOBUFS (queue full), -EALREADY (that kind is queued), -EINVAL, -ENOMEM. */
-int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
-int client_send_detail(struct client *client, const struct member_detail *detail);
-int client_report_sync(struct client *client, const struct statement_sync_report *report);
-int client_read_members(struct client *client, bool causal);
-int client_read_requests(struct client *client, bool causal);
-int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
-int client_finish_request(struct client *client, uint64_t request, const char *outcome);
-/*
- * Reads the requests that this member has claimed, and that have no outcome yet. The read waits for all
- * earlier commits, because the claim may have gone through another node.
- */
-int client_read_unfinished(struct client *client);
-/* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
-int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
-                            const char *outcome);
-int client_send_event(struct client *client, const struct statement_event *event);
-int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
-int client_read_crash_loop(struct client *client, struct crash_loop_window window);
-int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
-int client_read_failback_facts(struct client *client); /* may we ask the leader for the lease? (R20) */
-int client_request_failback(struct client *client);
-int client_read_timers(struct client *client); /* waits for all earlier commits */
-/* These are stored after the events that are queued already. The answer's `request` is @tag. No retry. */
-int client_write_timer(struct client *client, uint64_t tag, const struct timer_row *row);
-int client_delete_timer(struct client *client, uint64_t tag, const char *name);
+/* Queues a background statement. 0, -ENOBUFS (queue full), -EALREADY (see if_queued) or -ENOMEM. */
+int client_queue(struct client *client, const struct client_statement *statement, const char *sql);
 
-/* Starts the reads CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be skipped, and then has no callback. */
-void client_read_for_dashboard(struct client *client);
+/* The same for the text that @build writes: a builder like those of database/sql/statement.h. */
+#define CLIENT_QUEUE(client, statement, build, ...)                                                          \
+    ({                                                                                                       \
+        char sql_[WORKER_SQL_MAX];                                                                           \
+        int length_ = (build)(sql_, sizeof sql_, __VA_ARGS__);                                               \
+        length_ < 0 ? length_ : client_queue(client, statement, sql_);                                       \
+    })
+
+/* Queues a read of the member table. The client keeps the rows, and learns the two facts below from them. */
+int client_read_members(struct client *client, bool causal);
+
+/* The time on the clock that all members agree on, even if their wall clocks differ. 0: unknown. */
+uint64_t client_shared_now_ms(const struct client *client);
+bool client_can_read_pulse(const struct client *client);
+
+/* Reads the handovers and then the history. Either may be skipped, and then has no callback. */
+void client_read_for_dashboard(struct client *client, client_callback on_handovers,
+                               client_callback on_history, void *userdata);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);

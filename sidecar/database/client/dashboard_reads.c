@@ -28,17 +28,16 @@ static size_t choose_endpoint(const struct route *route)
     return CLIENT_ENDPOINT_GONE;
 }
 
-static void send_read(struct dashboard_reads *reads, enum client_kind kind)
+static void send_read(struct dashboard_reads *reads, bool handovers)
 {
     const char *lease = reads->route->config->lease;
     char sql[WORKER_SQL_MAX];
-    int r = kind == CLIENT_HISTORY
-                ? statement_read_history(sql, sizeof sql, lease)
-                : statement_format(sql, sizeof sql, HANDOVERS_SQL, lease, "", STATEMENT_HANDOVERS_MAX);
+    int r = !handovers ? statement_read_history(sql, sizeof sql, lease)
+                       : statement_format(sql, sizeof sql, HANDOVERS_SQL, lease, "", STATEMENT_HANDOVERS_MAX);
 
     if (r < 0 || route_submit(reads->route, CLIENT_DASHBOARD, 0, WORKER_READ, false, sql) < 0)
         return;
-    reads->kind = kind;
+    reads->sent_handovers = handovers;
     reads->sent_ns = clocks_boot_ns();
 }
 
@@ -47,7 +46,7 @@ void dashboard_reads_start(struct dashboard_reads *reads)
 {
     struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];
     size_t endpoint = choose_endpoint(reads->route);
-    bool owes_history = reads->kind == CLIENT_HANDOVERS; /* the connection ended before the history read */
+    bool owes_history = reads->sent_handovers; /* the connection ended before the history read */
     bool handovers_due = !owes_history && clocks_boot_ns() >= reads->handovers_due_ns;
 
     if (endpoint != c->endpoint)
@@ -55,21 +54,23 @@ void dashboard_reads_start(struct dashboard_reads *reads)
     if (endpoint == CLIENT_ENDPOINT_GONE)
         return;
     c->endpoint = endpoint;
-    send_read(reads, handovers_due ? CLIENT_HANDOVERS : CLIENT_HISTORY);
+    send_read(reads, handovers_due);
 }
 
 void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result)
 {
-    struct client_answer answer = {.kind = reads->kind, .table = &result->table};
+    struct client_answer answer = {.kind = CLIENT_OTHER,
+                                   .statement = reads->sent_handovers ? reads->handovers : reads->history,
+                                   .table = &result->table};
     uint64_t now_ns = clocks_boot_ns();
 
     route_fill_answer(reads->route, reads->route->connections[CLIENT_DASHBOARD].endpoint, result, &answer);
-    if (answer.kind == CLIENT_HANDOVERS)
+    if (reads->sent_handovers)
         reads->handovers_due_ns = now_ns + PAUSE_FACTOR * (now_ns - reads->sent_ns);
     if (!result->connected)
         route_close_role(reads->route, CLIENT_DASHBOARD);
-    else if (answer.kind == CLIENT_HANDOVERS)
-        send_read(reads, CLIENT_HISTORY);
+    else if (reads->sent_handovers)
+        send_read(reads, false);
     reads->callback(&answer, reads->userdata);
 }
 

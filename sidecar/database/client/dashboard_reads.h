@@ -15,7 +15,8 @@ struct dashboard_reads {
     struct route *route;
     client_callback callback;
     void *userdata;
-    enum client_kind kind;     /* the last read that was sent ... */
+    struct client_statement handovers, history;
+    bool sent_handovers;       /* which read was sent last ... */
     uint64_t sent_ns;          /* ... and when, as clocks_boot_ns() */
     uint64_t handovers_due_ns; /* the earliest next read of the handovers; same clock */
 };

@@ -30,8 +30,8 @@ struct statement_heartbeat {
     uint16_t http_port;
     bool take_over;       /* true: overwrite the row even if another incarnation wrote it (R10) */
     bool ended;           /* the last heartbeat: marks the sidecar as ended */
-    bool reads_pulse;     /* set by client/: this sidecar can read the pulse */
-    uint64_t shared_ms;   /* set by client/: now, on the members' shared clock; 0: unknown */
+    bool reads_pulse;     /* this sidecar can read the pulse */
+    uint64_t shared_ms;   /* now, on the members' shared clock; 0: unknown */
     uint64_t takeover_ns; /* how soon this member could take over; LEASE_NEVER: it could not */
     const char *address;  /* NULL is written as "", also for the texts below */
     const char *role;
@@ -45,7 +45,7 @@ struct statement_heartbeat {
 struct statement_event {
     uint64_t number;         /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
     uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
-    int64_t clock_offset_ms; /* set by client/: the members' shared clock minus our wall clock */
+    int64_t clock_offset_ms; /* the members' shared clock minus our wall clock */
     uint64_t epoch;
     const char *member; /* NULL: the event is about this member */
     const char *what;   /* short word: "acquired", "released", "fenced" ... */

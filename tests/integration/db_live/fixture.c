@@ -173,8 +173,23 @@ static void on_answer(const struct client_answer *answer, void *userdata)
     snprintf(answers->text, sizeof(answers->text), "%s", answer->text ? answer->text : "");
     if (answer->member_count)
         answers->member = answer->members[0];
-    if (answer->request_count)
-        answers->request = answer->requests[0];
+    client_deliver(answer);
+}
+
+static const struct lease_nonce incarnation = {{7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7}};
+
+int client_send_heartbeat(struct client *client, const struct statement_heartbeat *beat)
+{
+    const struct client_statement s = {.if_queued = CLIENT_REPLACE, .is_heartbeat = true, .userdata = client};
+
+    return CLIENT_QUEUE(client, &s, statement_write_heartbeat, "cmon", "n1", &incarnation, beat);
+}
+
+int client_send_event(struct client *client, const struct statement_event *event)
+{
+    const struct client_statement s = {.low_priority = true, .must_be_stored = true};
+
+    return CLIENT_QUEUE(client, &s, statement_insert_event, "cmon", "n1", &incarnation, event);
 }
 
 void wait_answer(struct client *client, struct answers *answers)
@@ -199,11 +214,11 @@ struct client *client_open(struct answers *answers, size_t endpoints)
 {
     struct client_config config = {.lease = "cmon",
                                    .member = "n1",
+                                   .incarnation = incarnation,
                                    .endpoint_count = endpoints,
                                    .user = "sc",
                                    .silence_ns = 8 * LEASE_NS_PER_S};
     struct client *client = NULL;
-    memset(&config.incarnation, 7, sizeof(config.incarnation));
     for (size_t i = 0; i < endpoints; i++)
         config.endpoints[i] = root_endpoint;
     snprintf(config.password_file, sizeof(config.password_file), "%s/password", directory);

@@ -35,13 +35,12 @@ struct blocking *open_as(const char *user, const char *password, bool require_le
 /* @sql must end with this error; 0: with none. */
 void exec_expect(struct blocking *db, const char *sql, unsigned expected);
 
-/* The calls of a client's callback: their count, the last answer, and the first member and request. */
+/* The calls of a client's callback: their count, the last answer, and the first member. */
 struct answers {
     unsigned count;
     struct client_answer last;
     char text[256];
     struct lease_member member;
-    struct rows_request request;
 };
 
 /* Waits for the worker's next result. */
@@ -49,6 +48,8 @@ void wait_worker(struct worker *worker, struct worker_result *ret_result);
 
 /* The sidecar's client, as the member n1; its list has the server @endpoints times. */
 struct client *client_open(struct answers *answers, size_t endpoints);
+int client_send_heartbeat(struct client *client, const struct statement_heartbeat *beat);
+int client_send_event(struct client *client, const struct statement_event *event);
 /* Waits for exactly one more answer. */
 void wait_answer(struct client *client, struct answers *answers);
 /* The row that follows @from, held by n1; free if @nonce is 0. */

@@ -6,6 +6,22 @@
 #include "database/blocking/blocking_request.h"
 #include "fixture.h"
 
+static const struct client_statement plain;
+
+struct found_requests {
+    size_t count;
+    struct rows_request first;
+};
+
+static void keep_requests(const struct client_answer *answer, void *userdata)
+{
+    struct found_requests *found = userdata;
+
+    assert_non_null(client_rows(answer));
+    found->count = client_rows(answer)->rows;
+    assert_true(found->count == 0 || rows_request_decode(client_rows(answer), 0, &found->first));
+}
+
 static void write_expect(struct client *client, struct answers *answers, enum lease_write kind,
                          const struct lease_version *expected, const struct lease_row *wanted,
                          enum lease_result answer)
@@ -91,6 +107,8 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     struct blocking_error error;
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
+    struct found_requests found = {};
+    const struct client_statement read = {keep_requests, &found, .reads = true};
     assert_true(query_true(op, "SELECT role = 'ended' FROM galera_lease.member"));
     assert_int_equal(blocking_submit_request(op,
                                              &(struct blocking_request_args){.action = ACTION_STEP_DOWN,
@@ -98,29 +116,31 @@ static void test_write_applies_only_to_the_expected_version(void **state)
                                                                              .reason = "it's time"},
                                              &request),
                      BLOCKING_OK);
-    assert_int_equal(client_read_requests(client, false), 0);
+    assert_int_equal(CLIENT_QUEUE(client, &read, statement_read_requests, "cmon", "", 16), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.request_count == 1 && answers.request.id == request &&
-                answers.request.epoch == 43);
-    assert_string_equal(answers.request.reason, "it's time");
-    assert_int_equal(client_claim_request(client, request), 0);
+    assert_true(found.count == 1 && found.first.id == request && found.first.epoch == 43);
+    assert_string_equal(found.first.reason, "it's time");
+    assert_int_equal(CLIENT_QUEUE(client, &plain, statement_claim_request, "cmon", request, "n1"), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
-    assert_int_equal(client_claim_request(client, request), 0); /* never twice */
+    assert_int_equal(CLIENT_QUEUE(client, &plain, statement_claim_request, "cmon", request, "n1"),
+                     0); /* never twice */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_read_unfinished(client), 0);
+    assert_int_equal(CLIENT_QUEUE(client, &read, statement_read_requests, "cmon", "n1", 16), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.request_count == 1 && answers.request.id == request);
-    assert_int_equal(client_finish_request(client, request, "done"), 0);
+    assert_true(found.count == 1 && found.first.id == request);
+    assert_int_equal(CLIENT_QUEUE(client, &plain, statement_finish_request, "cmon", request, "n1", "done"),
+                     0);
     wait_answer(client, &answers);
-    assert_int_equal(client_abandon_requests(client, &request, 1, "unknown"),
-                     0); /* the outcome has arrived after all */
+    /* The outcome has arrived after all. */
+    assert_int_equal(
+        CLIENT_QUEUE(client, &plain, statement_abandon_requests, "cmon", &request, 1, "n1", "unknown"), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_read_unfinished(client), 0);
+    assert_int_equal(CLIENT_QUEUE(client, &read, statement_read_requests, "cmon", "n1", 16), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.outcome == LEASE_RESULT_OK && answers.last.request_count == 0);
+    assert_true(answers.last.outcome == LEASE_RESULT_OK && found.count == 0);
     struct request_state row;
     assert_int_equal(blocking_read_request(op, request, &row), BLOCKING_OK);
     assert_string_equal(row.claimed_by, "n1");
@@ -212,7 +232,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
     assert_int_equal(client_send_event(client, &event), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_EVENT && answers.last.outcome == LEASE_RESULT_REFUSED);
+    assert_true(answers.last.statement.must_be_stored && answers.last.outcome == LEASE_RESULT_REFUSED);
     assert_int_equal(answers.last.error, ER_NO_SUCH_TABLE);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
@@ -226,14 +246,14 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     assert_int_equal(client_dispatch(client), 0); /* the first is under way */
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_HEARTBEAT && answers.last.outcome == LEASE_RESULT_OK);
+    assert_true(answers.last.statement.is_heartbeat && answers.last.outcome == LEASE_RESULT_OK);
     client_get_status(client, &status);
     assert_int_equal(status.queued, pushed);
     exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());
     for (int i = 0; i < pushed; i++) {
         wait_answer(client, &answers);
-        assert_true(answers.last.kind == CLIENT_EVENT && answers.last.outcome == LEASE_RESULT_OK);
+        assert_true(answers.last.statement.must_be_stored && answers.last.outcome == LEASE_RESULT_OK);
     }
     assert_true(client_queue_is_empty(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
@@ -244,9 +264,9 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
                 0);
     exec_expect(db, "UPDATE galera_lease.event SET acked_at = at WHERE alarm AND acked_at IS NULL LIMIT 1",
                 0);
-    assert_int_equal(client_prune_events(client, 7), 0);
+    assert_int_equal(CLIENT_QUEUE(client, &plain, statement_prune_events, "cmon", 7), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_PRUNE && answers.last.outcome == LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     struct table *table = NULL;
     assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
     uint64_t left = 0;

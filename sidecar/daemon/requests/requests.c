@@ -3,11 +3,8 @@
  * answer to a renewal of the lease says that one is open. It first claims a request (marks its row as taken),
  * so that no request runs twice. It writes the outcome when the request is done. A claim whose answer is lost
  * may still be applied at any time. A second claim resolves this, because only one claim can succeed.
- *
- * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
- * answers those, so the next run does at its start.
  */
-#include "daemon/requests.h"
+#include "daemon/requests/requests.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +15,7 @@
 #include "daemon/controller/stops.h"
 #include "daemon/controller/timers.h"
 #include "daemon/files/sync_child.h"
+#include "daemon/history.h"
 #include "daemon/members.h"
 #include "database/sql/request_outcome.h"
 #include "report/takeover.h"
@@ -29,13 +27,46 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-#define UNFINISHED_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
-
 #define SLOW_POLL_FACTOR 4 /* poll less often while renewals announce the requests */
 
 static void poll_requests(void *userdata);
+static void claim_next(const struct client_answer *a, void *userdata);
+static void execute_if_claimed(const struct client_answer *a, void *userdata);
 
 /* ------------------------------------------------------------------ reading, claiming and answering */
+
+size_t requests_decode(const struct client_answer *a, struct rows_request ret[REQUESTS_MAX])
+{
+    const struct table *table = client_rows(a);
+    size_t count = 0;
+
+    for (size_t i = 0; table && i < table->rows && count < REQUESTS_MAX; i++)
+        count += rows_request_decode(table, i, &ret[count]);
+    return count;
+}
+
+static void queue_read(struct requests *r, bool causal)
+{
+    const struct client_statement s = {claim_next, r, .reads = true, .causal = causal};
+
+    CLIENT_QUEUE(r->ctx->client, &s, statement_read_requests, r->ctx->config->name, "", REQUESTS_MAX);
+}
+
+static int queue_claim(struct requests *r, uint64_t id)
+{
+    const struct client_statement s = {execute_if_claimed, r, .tag = id};
+
+    return CLIENT_QUEUE(r->ctx->client, &s, statement_claim_request, r->ctx->config->name, id,
+                        r->ctx->config->member);
+}
+
+static void queue_outcome(struct requests *r, const char *outcome)
+{
+    const struct client_statement s = {history_log_if_refused, r->ctx, .must_be_stored = true};
+
+    CLIENT_QUEUE(r->ctx->client, &s, statement_finish_request, r->ctx->config->name, r->id,
+                 r->ctx->config->member, outcome);
+}
 
 static bool accepts_requests(const struct requests *r)
 {
@@ -58,10 +89,10 @@ static void delay_start_until_read(struct requests *r)
     r->start_waits_until_ns = clocks_boot_ns() + r->ctx->config->timing.ttl_ns / 4;
 }
 
-static bool has_start_hold(const struct client_answer *a)
+static bool has_start_hold(const struct rows_request *list, size_t count)
 {
-    for (size_t i = 0; i < a->request_count; i++)
-        if (a->requests[i].origin == ORIGIN_START)
+    for (size_t i = 0; i < count; i++)
+        if (list[i].origin == ORIGIN_START)
             return true;
     return false;
 }
@@ -72,15 +103,16 @@ static bool has_start_hold(const struct client_answer *a)
  * waits until the controller runs, with two exceptions. The hold of `galera-lease start --hold` runs before
  * the promote hook (R12.2). A restart ends the wait for a package upgrade (R25).
  */
-static const struct rows_request *next_request(const struct requests *r, const struct client_answer *a)
+static const struct rows_request *next_request(const struct requests *r, const struct rows_request *list,
+                                               size_t count)
 {
-    for (size_t i = 0; i < a->request_count; i++) {
-        bool hands_over = action_specs[a->requests[i].action].hands_over;
+    for (size_t i = 0; i < count; i++) {
+        bool hands_over = action_specs[list[i].action].hands_over;
 
         if (hands_over || r->ctx->lease->role == LEASE_LEADER ||
-            (a->requests[i].origin == ORIGIN_START && r->ctx->lease->role == LEASE_PROMOTING) ||
-            (a->requests[i].action == ACTION_RESTART && lease_awaits_package(r->ctx->lease)))
-            return &a->requests[i];
+            (list[i].origin == ORIGIN_START && r->ctx->lease->role == LEASE_PROMOTING) ||
+            (list[i].action == ACTION_RESTART && lease_awaits_package(r->ctx->lease)))
+            return &list[i];
     }
     return NULL;
 }
@@ -94,7 +126,7 @@ static void finish_request(struct requests *r, const char *outcome)
                              stops_last_force(r->uses.stops));
         utf8_sanitise(text); /* a character may have been cut */
     }
-    client_finish_request(r->ctx->client, r->id, text[0] ? text : outcome);
+    queue_outcome(r, text[0] ? text : outcome);
     r->id = 0;
     if (!requests_delay_start(r))
         return;
@@ -103,7 +135,7 @@ static void finish_request(struct requests *r, const char *outcome)
      * before the controller starts. Otherwise the controller's schema migration could stall that write, and
      * the operator's command would get no answer.
      */
-    client_read_requests(r->ctx->client, true);
+    queue_read(r, true);
     if (r->current.origin == ORIGIN_START)
         delay_start_until_read(r);
 }
@@ -141,7 +173,7 @@ static void finish_overdue_unhold(struct requests *r)
 static void query_requests(struct requests *r)
 {
     if (r->id == 0 && accepts_requests(r))
-        client_read_requests(r->ctx->client, requests_delay_start(r));
+        queue_read(r, requests_delay_start(r));
 }
 
 void requests_query_if_announced(struct requests *r, const struct client_answer *a)
@@ -174,7 +206,7 @@ static void poll_requests(void *userdata)
     struct requests *r = userdata;
 
     if (r->id != 0 && r->state == REQUEST_CLAIM_UNKNOWN && !r->claim_under_way)
-        r->claim_under_way = client_claim_request(r->ctx->client, r->id) == 0;
+        r->claim_under_way = queue_claim(r, r->id) == 0;
     if (r->id != 0)
         finish_unconfirmed_hold(r);
     if (r->id != 0)
@@ -186,15 +218,21 @@ static void poll_requests(void *userdata)
         schedule_poll(r, r->id == 0 && renewals_announce_requests(r) ? SLOW_POLL_FACTOR : 1);
 }
 
-void requests_claim_next(struct requests *r, const struct client_answer *a)
+static void claim_next(const struct client_answer *a, void *userdata)
 {
-    const struct rows_request *q = r->id == 0 && accepts_requests(r) ? next_request(r, a) : NULL;
+    struct requests *r = userdata;
+    struct rows_request list[REQUESTS_MAX];
+    size_t count = requests_decode(a, list);
+
+    if (a->outcome != LEASE_RESULT_OK)
+        return;
+    const struct rows_request *q = r->id == 0 && accepts_requests(r) ? next_request(r, list, count) : NULL;
 
     if (r->id == 0 && requests_delay_start(r))
-        r->start_waits_until_ns = has_start_hold(a) ? UINT64_MAX : 0;
+        r->start_waits_until_ns = has_start_hold(list, count) ? UINT64_MAX : 0;
     if (q && action_specs[q->action].hands_over)
         members_read(r->uses.members); /* before the claim, so that the successor is judged by current rows */
-    if (!q || client_claim_request(r->ctx->client, q->id) < 0)
+    if (!q || queue_claim(r, q->id) < 0)
         return;
     r->id = q->id;
     r->lease_released = r->stopped = false;
@@ -546,12 +584,13 @@ static void execute_if_current(struct requests *r)
         execute_request(r);
 }
 
-void requests_execute_if_claimed(struct requests *r, const struct client_answer *a)
+static void execute_if_claimed(const struct client_answer *a, void *userdata)
 {
+    struct requests *r = userdata;
     bool claim_unknown = r->state == REQUEST_CLAIM_UNKNOWN;
     bool conclusive = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH;
 
-    if (a->request != r->id)
+    if (a->statement.tag != r->id)
         return;
     r->claim_under_way = false;
     if (a->outcome == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
@@ -635,39 +674,6 @@ void requests_apply_note(struct requests *r, const struct lease_command *c)
     } else if (c->note.note == LEASE_NOTE_UNHOLD && r->current.action == ACTION_UNHOLD) {
         finish_request(r, "done: the hold is over, the lease is as long as configured");
     }
-}
-
-/* ------------------------------------------------------------------ requests of a previous run */
-
-/*
- * Looks for unfinished requests only after our heartbeat is in our member row. Until then, a live sidecar
- * with the same name may have claimed them (R10).
- */
-void requests_query_unfinished(struct requests *r)
-{
-    if (!r->none_unfinished && lease_heartbeat_mode(r->ctx->lease) == LEASE_HEARTBEAT_IF_OURS)
-        client_read_unfinished(r->ctx->client);
-}
-
-/*
- * Gives the outcome "unknown" to the requests that a previous sidecar left open. Skips the current request.
- * Requests that we have finished keep their outcomes, because those are earlier in the database client's
- * queue. A failed write needs no handling: the next read shows which requests remain.
- */
-void requests_abandon_unfinished(struct requests *r, const struct client_answer *a)
-{
-    uint64_t ids[CLIENT_REQUESTS_MAX];
-    size_t count = 0;
-
-    for (size_t i = 0; i < a->request_count; i++)
-        if (a->requests[i].id != r->id)
-            ids[count++] = a->requests[i].id;
-    r->none_unfinished = count == 0;
-    if (count == 0 || client_abandon_requests(r->ctx->client, ids, count, UNFINISHED_OUTCOME) < 0)
-        return;
-    log_info("request", "Closing the requests that the previous sidecar left open", NULL,
-             "lease=%s count=%zu first=%llu outcome=\"%s\"", r->ctx->config->name, count,
-             (unsigned long long)ids[0], UNFINISHED_OUTCOME);
 }
 
 /*

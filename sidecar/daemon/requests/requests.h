@@ -10,6 +10,8 @@
 #include "database/client/client.h"
 #include "util/clocks.h"
 
+#define REQUESTS_MAX 16 /* in one read */
+
 struct requests {
     struct context *ctx;
     struct {
@@ -41,18 +43,15 @@ struct requests {
     bool none_open;
     /* The promote hook waits until then, in case `start --hold` has asked for a hold (R12.2); 0: no wait. */
     uint64_t start_waits_until_ns;
-    bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
+/* Decodes the answer to statement_read_requests(). Returns their number, oldest first; 0 after a failure. */
+size_t requests_decode(const struct client_answer *answer, struct rows_request ret[REQUESTS_MAX]);
+
 /* Reads the requests if @answer, the answer to a write of the lease, says that one is open. */
 void requests_query_if_announced(struct requests *requests, const struct client_answer *answer);
-void requests_claim_next(struct requests *requests, const struct client_answer *answer);
-void requests_execute_if_claimed(struct requests *requests, const struct client_answer *answer);
-/* Looks for requests that a previous sidecar left open. Call after each read of the member table. */
-void requests_query_unfinished(struct requests *requests);
-void requests_abandon_unfinished(struct requests *requests, const struct client_answer *answer);
 void requests_apply_note(struct requests *requests, const struct lease_command *note);
 /* Retries a handover that waits for its target, or for the check of this host's addresses. */
 void requests_continue_move(struct requests *requests);
