@@ -64,7 +64,7 @@ static void execute_command(struct sidecar *sc, const struct lease_command *c)
         counters_write_sent(&sc->ctx.counters, c->write.kind, clocks_boot_ns());
         if (!floating_ips_admit_write(&sc->floating_ips, &c->write.wanted) ||
             client_write_lease(sc->ctx.client, c->write.op, c->write.kind, &c->write.expected,
-                               &c->write.wanted, requests_hold_reason(&sc->requests, &c->write.wanted)) < 0)
+                               &c->write.wanted, execution_hold_reason(&sc->execution, &c->write.wanted)) < 0)
             queue_refusal(sc, c->write.op, true);
         break;
     case LEASE_COMMAND_CANCEL: cancel_statement(sc, c->cancel.op); break;

@@ -34,8 +34,9 @@ void wiring_connect(struct sidecar *sc)
     WIRE(copy_watch, &sc->escapes, &sc->starts);
     WIRE(force_stop, &sc->guardian, &sc->sync);
     WIRE(members, &sc->http_child, &sc->monitors);
-    WIRE(requests, &sc->floating_ips, &sc->force_stop, &sc->members, &sc->packages, &sc->stops, &sc->sync,
+    WIRE(execution, &sc->floating_ips, &sc->force_stop, &sc->members, &sc->packages, &sc->stops, &sc->sync,
          &sc->timers);
+    WIRE(requests, &sc->execution, &sc->members);
     WIRE(unfinished, &sc->requests);
     WIRE(hooks, &sc->controller, &sc->escapes, &sc->floating_ips, &sc->guardian, &sc->own_address,
          &sc->requests, &sc->starts, &sc->stops, &sc->timers, &sc->unit_watch);

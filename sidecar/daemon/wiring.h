@@ -26,6 +26,7 @@
 #include "daemon/history.h"
 #include "daemon/members.h"
 #include "daemon/reload.h"
+#include "daemon/requests/execution.h"
 #include "daemon/requests/requests.h"
 #include "daemon/requests/unfinished.h"
 #include "daemon/shutdown.h"
@@ -82,6 +83,7 @@ struct sidecar {
     struct copy_watch copy_watch;
     struct force_stop force_stop;
     struct members members;
+    struct execution execution;
     struct requests requests;
     struct unfinished unfinished;
     struct hooks hooks;

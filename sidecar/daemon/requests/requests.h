@@ -1,50 +1,25 @@
 #pragma once
-/*
- * The requests of operators, which arrive through the database.
- *
- * The leader claims a request, that is, marks its row as taken, before it executes it.
- */
-#include <stdint.h>
-
+/* Reads the operators' requests, claims one at a time for execution.h, and writes its outcome. */
 #include "daemon/context.h"
-#include "database/client/client.h"
-#include "util/clocks.h"
 
 #define REQUESTS_MAX 16 /* in one read */
 
 struct requests {
     struct context *ctx;
     struct {
-        struct floating_ips *floating_ips;
-        struct force_stop *force_stop;
+        struct execution *execution;
         struct members *members;
-        struct packages *packages;
-        const struct stops *stops;
-        const struct sync_child *sync;
-        const struct timers *timers;
     } uses;
 
     uint64_t id;                 /* the request that is claimed and not finished; 0: none */
     struct rows_request current; /* the row of this request */
     bool claim_under_way;        /* the statement that claims the request is not answered yet */
-    bool lease_released;         /* the lease was released after the request was executed */
-    bool stopped;                /* the controller has stopped for this request */
-    enum {
-        REQUEST_CLAIMING,
-        REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
-        REQUEST_AWAITS_TARGET, /* the switchover's target must wait before it takes a free lease (R11.9) */
-        REQUEST_FORCE_STOP,    /* a drill kills and restarts the controller, to test the forced stop */
-        REQUEST_SEEKS_ADDRESS, /* checking whether this host would keep a successor's floating IP */
-        REQUEST_EXECUTED
-    } state;
-    uint64_t executed_ns;  /* when it was executed or began to wait, by clocks_boot_ns() */
-    uint64_t announced_ns; /* when a renewal last reported whether there is a request */
+    bool claim_unknown;          /* a claim may have been applied, or may still be */
+    uint64_t announced_ns;       /* when a renewal last reported whether there is a request */
     /* The answer to the last confirmed write of the lease said that no request is open. */
     bool none_open;
     /* The promote hook waits until then, in case `start --hold` has asked for a hold (R12.2); 0: no wait. */
     uint64_t start_waits_until_ns;
-    uint64_t hold_id;                    /* the request behind the current hold */
-    char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
 /* Decodes the answer to statement_read_requests(). Returns their number, oldest first; 0 after a failure. */
@@ -58,7 +33,6 @@ void requests_continue_move(struct requests *requests);
 void requests_advance_force_stop(struct requests *requests);
 /* R12.2: must the promote hook still wait, because a hold may have been requested for this start? */
 bool requests_delay_start(const struct requests *requests);
-const char *requests_hold_reason(const struct requests *requests, const struct lease_row *wanted);
 
 /* ---------------------------------------------------------------- accessors for other files */
 
