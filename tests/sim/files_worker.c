@@ -255,7 +255,7 @@ void files_amend_saved_state(const struct world *w, const struct host *h, struct
         protocol_amend_saved_state(&files_of(w, h)->disk.record, saved);
 }
 
-/* As daemon/requests/requests.c. */
+/* As daemon/requests/execution.c. */
 bool files_refuse_handover(const struct world *w, const struct host *h)
 {
     return files_host_syncs(w, h->index) && files_of(w, h)->accepted.push_fails;
