@@ -8,7 +8,7 @@
 #include "util/macro.h"
 #include "util/run_dir.h"
 
-#define TIMERS_FOREACH(u, h)                                                                                 \
+#define TIMER_UNITS_FOREACH(u, h)                                                                            \
     UNIT_SET_FOREACH (u, &(h)->set)                                                                          \
         if (unit_name_has_type((u)->id, "timer"))
 
@@ -33,8 +33,7 @@ int unit_hook_stamp_timers(struct unit_hook *h)
     static struct timer_runs orders, starts;
 
     timer_runs_load(h->run_dir, RUN_TIMERS_ORDER, h->epoch, &orders);
-    TIMERS_FOREACH(u, h)
-    {
+    TIMER_UNITS_FOREACH (u, h) {
         struct timer_run *start = &starts.list[starts.count++];
 
         plan_start(u, timer_runs_find(&orders, u->id), start);
@@ -57,8 +56,7 @@ int unit_hook_stamp_timers(struct unit_hook *h)
 void unit_hook_note_triggers(struct unit_hook *h, bool may_read_disk)
 {
     h->timers.count = 0;
-    TIMERS_FOREACH(u, h)
-    {
+    TIMER_UNITS_FOREACH (u, h) {
         struct timer_run *run = &h->timers.list[h->timers.count];
 
         timer_run_observe(&h->set, u, run);
