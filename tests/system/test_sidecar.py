@@ -139,6 +139,7 @@ def guardians(member):
     return found
 
 
+@expect_events(UNDISTURBED)
 def test_ps_shows_each_child_by_a_name(running_group):
     """Without "galera-lease" in those names, `pkill -9 galera-lease` leaves them to stop the controller."""
     pid = running_group.leader().process.pid
