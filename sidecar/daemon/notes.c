@@ -212,7 +212,7 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
     once_apply_note(&sc->ctx, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
-        copy_watch_note_alarm(&sc->copy_watch, escapes_describe_rogue(&sc->escapes));
+        escapes_note_alarm(&sc->escapes);
     counters_count_note(&sc->ctx.counters, c->note.note, c->note.role, event.alarm);
     format_reason(sc, c, reason, sizeof reason);
     if (is_requested(sc, c->note.reason))

@@ -310,6 +310,7 @@ static void on_tick(void *userdata)
     client_tick(sc->ctx.client, clocks_boot_ns());
     rehearsals_tick(&sc->ctx);
     copy_watch_tick(&sc->copy_watch);
+    pid_directory_watch_tick(&sc->pid_directory);
     timers_tick(&sc->timers);
     fitness_update_endpoint(&sc->fitness);
     status_post_with_details(&sc->status);

@@ -32,6 +32,7 @@ void wiring_connect(struct sidecar *sc)
     WIRE(starts, &sc->monitors, &sc->sync);
     WIRE(stops, &sc->controller, &sc->history, &sc->starts);
     WIRE(copy_watch, &sc->escapes, &sc->starts);
+    WIRE_CONTEXT(pid_directory);
     WIRE(force_stop, &sc->guardian, &sc->sync);
     WIRE(members, &sc->http_child, &sc->monitors);
     WIRE(execution, &sc->floating_ips, &sc->force_stop, &sc->members, &sc->packages, &sc->stops, &sc->sync,

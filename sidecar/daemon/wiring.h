@@ -15,6 +15,7 @@
 #include "daemon/controller/hooks.h"
 #include "daemon/controller/late_fence.h"
 #include "daemon/controller/packages.h"
+#include "daemon/controller/pid_directory_watch.h"
 #include "daemon/controller/starts.h"
 #include "daemon/controller/stops.h"
 #include "daemon/controller/timers.h"
@@ -81,6 +82,7 @@ struct sidecar {
     struct starts starts;
     struct stops stops;
     struct copy_watch copy_watch;
+    struct pid_directory_watch pid_directory;
     struct force_stop force_stop;
     struct members members;
     struct execution execution;

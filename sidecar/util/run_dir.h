@@ -49,6 +49,7 @@
 /* ---- a command, or scripts ---- */
 #define RUN_PROCESS_RECORD  "process.record"  /* the cgroup, and the main process of a command */
 #define RUN_COPY_RECORD     "copy.record"     /* a probable copy that is being stopped */
+#define RUN_ROGUE_RECORD    "rogue.record"    /* the process that a hook has last reported as a rogue */
 #define RUN_CONTROLLER_LOG  "controller.log"  /* controller/controller_log.h */
 #define RUN_USER            "user"            /* controller/proc/user.h */
 #define RUN_IDENTITY        "identity"        /* controller/identity.h */

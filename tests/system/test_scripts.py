@@ -104,6 +104,19 @@ def test_rogue_is_killed_with_its_worker_on_a_host_that_never_led(group):
     assert f"process {pid} (appd, user {USER})" in alarm
 
 
+def test_follower_makes_the_directory_of_the_pid_file_again(group):
+    directory = pathlib.Path(f"/run/galera-lease-test.{os.getpid()}")
+    member = add_scripted(group, 1, priority=0, pid_file=f"{directory}/pid")
+    try:
+        group.init().start()
+        for _ in range(2):
+            wait_for("the directory", lambda: directory.exists() and directory.owner() == USER, 10)
+            directory.rmdir()
+    finally:
+        member.terminate()
+        shutil.rmtree(directory, ignore_errors=True)
+
+
 def rogue_levels(member):
     return [found["level"] for found in CheckReport(member).findings if found["code"] == "rogue"]
 
@@ -159,7 +172,8 @@ def test_copy_of_another_user_is_reported_and_not_killed(group):
     pid = start_by_hand(second, user="root")
     wait_reason(second, f"process {pid} (appd, user root) may be the controller, but its user")
     wait_for("a fence", lambda: "event=fence-unconfirmed" in second.log_text(), 10)
-    assert is_alive(pid)
+    time.sleep(7)  # the search for copies finds it, too
+    assert is_alive(pid) and second.log_text().count("event=rogue ") == 1
     os.kill(pid, signal.SIGKILL)
     second.wait_joined()
 

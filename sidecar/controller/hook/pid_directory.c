@@ -83,13 +83,18 @@ static int find_owner(const struct hook_scripts *s, const char *state_dir, const
     return 0;
 }
 
+bool pid_directory_is_ours(const char *pid_file)
+{
+    return is_directly_in_run(PID_FILE_DIRECTORY(pid_file)) && geteuid() == 0;
+}
+
 bool pid_directory_provide(const struct hook_scripts *s, const char *state_dir, bool start)
 {
     const char *directory = PID_FILE_DIRECTORY(s->pid_file);
     struct user user = {};
     struct stat st;
 
-    if (!is_directly_in_run(directory) || geteuid() != 0)
+    if (!pid_directory_is_ours(s->pid_file))
         return true;
     if (stat(directory, &st) == 0) {
         if (!configured_owner(s)[0] && !start)

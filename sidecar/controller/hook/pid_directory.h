@@ -11,6 +11,9 @@
  */
 #include "controller/hook/scripts.h"
 
+/* False: pid_directory_provide() has nothing to do. Never blocks. */
+bool pid_directory_is_ours(const char *pid_file);
+
 /*
  * Makes the directory if it is missing. If it exists, keeps its owner in @state_dir. False: it is missing,
  * and its owner is not known. With @start it belongs to root if nothing names an owner.

@@ -130,10 +130,13 @@ static bool is_stale(const struct pid_file *f)
     return f->owner == PID_NONE || f->owner == PID_FOREIGN;
 }
 
-static void report_copy(const struct pid_file *f)
+static void report_copy(const struct scripts *s, const struct pid_file *f)
 {
     char text[PROBLEM_TEXT_SIZE];
 
+    /* Without the record, the sidecar's search may raise a second alarm for this process. */
+    record_write(s->command->run_dir, RUN_ROGUE_RECORD,
+                 &(struct record_entry){.name = "rogue", .main = f->process}, 1);
     printf(SCRIPTS_ROGUE_NOTICE "%s\n", pid_file_describe(f, text));
 }
 
@@ -330,7 +333,7 @@ static int promote(struct scripts *s)
     const struct pid_file f = probe(s);
 
     if (is_copy(&f)) {
-        report_copy(&f);
+        report_copy(s, &f);
         return EXIT_FAILURE;
     }
     if (f.owner == PID_UNKNOWN)
@@ -402,7 +405,7 @@ static int check_leader(const struct scripts *s, const struct pid_file *f)
 
     refresh_identity(s, f);
     if (is_copy(f) && (!s->options->fence_command[0] || process_read_main(run_dir) != 0)) {
-        report_copy(f);
+        report_copy(s, f);
         return EXIT_FAILURE;
     }
     if (!tree_runs && !s->options->fence_command[0])
@@ -437,7 +440,7 @@ static int check(const struct scripts *s)
     if (strcmp(getenv_or_empty("GALERA_LEASE_ROLE"), "leader") == 0)
         return check_leader(s, &f);
     if (is_copy(&f))
-        report_copy(&f);
+        report_copy(s, &f);
     if (f.owner == PID_PROBABLE || f.owner == PID_UNKNOWN)
         report_unproved(s, &f);
     if (!is_stale(&f))

@@ -1,11 +1,8 @@
 #include "daemon/controller/copy_watch.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "controller/copies.h"
-#include "controller/hook/pid_directory.h"
-#include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
 #include "daemon/controller/escapes.h"
 #include "daemon/controller/starts.h"
@@ -106,7 +103,6 @@ static void run_search(struct work *, void *task)
 {
     struct copy_watch *w = task;
 
-    w->lacks_pid_directory = !pid_directory_provide(w->scripts, w->search.state_dir, false);
     while (w->to_store.count > 0)
         copies_acknowledge(w->search.state_dir, w->to_store.list[--w->to_store.count]);
     w->error = copies_search(&w->search, gettid());
@@ -131,7 +127,7 @@ static void report_copies(struct copy_watch *w)
         if (pidref_age_ms(c->process) < REPORT_AGE_MS)
             continue;
         now.list[now.count++] = *c;
-        if (copies_contain(&w->reported, c->process) || pidref_pid(c->process) == w->alarmed_pid ||
+        if (copies_contain(&w->reported, c->process) || escapes_has_alarmed(w->uses.escapes, c->process) ||
             is_acknowledged(w, c))
             continue;
         escapes_report_copy(w->uses.escapes, c->text);
@@ -157,13 +153,6 @@ static void take_result(void *userdata, void *)
         w->search.known_digest = 0;
     }
     report_copies(w);
-    if (w->lacks_pid_directory)
-        condition_set(
-            w->ctx, CONDITION_PID_DIRECTORY, PID_FILE_DIRECTORY(w->search.pid_file),
-            "name that user in the option pid_dir_owner, and restart the sidecar. Or make the directory "
-            "once: the sidecar then remembers its owner");
-    else
-        condition_clear(w->ctx, CONDITION_PID_DIRECTORY);
     if (w->error < 0)
         condition_set(w->ctx, CONDITION_COPY_SEARCH, strerror(-w->error),
                       "check the memory and the limits of its sidecar");
@@ -211,12 +200,6 @@ void copy_watch_search_now(struct copy_watch *w)
         start_pass(w);
 }
 
-void copy_watch_note_alarm(struct copy_watch *w, const char *text)
-{
-    if (sscanf(text, "process %d", &w->alarmed_pid) != 1)
-        w->alarmed_pid = 0;
-}
-
 void copy_watch_init(struct copy_watch *w, bool adopts)
 {
     const struct config *c = w->ctx->config;
@@ -224,7 +207,6 @@ void copy_watch_init(struct copy_watch *w, bool adopts)
     if (!is_wanted(w))
         return;
     w->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir};
-    w->scripts = &c->scripts;
     w->adopts = adopts;
     start_pass(w);
 }

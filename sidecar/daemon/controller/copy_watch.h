@@ -1,9 +1,8 @@
 #pragma once
 /*
  * Searches this host for copies of the controller's daemon that run outside the lease (controller/copies.h),
- * and reports them (R13.5). It applies only to a command, and to the user's scripts. It also makes the pid
- * file's directory, so that a copy can write its pid there and be found. The core is not told, so the search
- * blocks no stop and no election.
+ * and reports them (R13.5). It applies only to a command, and to the user's scripts. The core is not told, so
+ * the search blocks no stop and no election.
  *
  * All functions run in the event loop's thread. Each search has a thread of its own.
  */
@@ -36,15 +35,12 @@ struct copy_watch {
 
     /* The thread owns these while `work` runs. */
     struct copy_search search;
-    const struct hook_scripts *scripts;
     struct copy_origins to_store;
     int error;
-    bool lacks_pid_directory;
 
     struct work *work;
     unsigned ticks; /* seconds since the last search began */
     bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
-    pid_t alarmed_pid;
     struct copies reported;
     struct copy_suspect suspects[COPIES_MAX];
     struct copy_origins acknowledged; /* the next search stores them */
@@ -67,6 +63,3 @@ void copy_watch_search_now(struct copy_watch *watch);
 
 /* Call with the result of each read of the open alarms; NULL: it has failed. */
 void copy_watch_observe_alarms(struct copy_watch *watch, const struct open_alarms *alarms);
-
-/* Remembers the process named in the @text of the alarm named "rogue", so that it gets no second alarm. */
-void copy_watch_note_alarm(struct copy_watch *watch, const char *text);

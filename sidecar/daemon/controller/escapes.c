@@ -6,6 +6,7 @@
 
 #include "controller/proc/user.h"
 #include "controller/process.h"
+#include "controller/record.h"
 #include "controller/unit.h"
 #include "daemon/controller/controller_watch.h"
 #include "util/cleanup.h"
@@ -86,6 +87,18 @@ void escapes_report_copy(struct escapes *e, const char *text)
 {
     e->alarm_due = e->only_reported = true;
     utf8_copy(e->alarm_text, DETAIL_TEXT_SIZE, text);
+}
+
+void escapes_note_alarm(struct escapes *e)
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry entry;
+
+    if (e->only_reported || !escapes_describe_rogue(e)[0]) /* no hook has named a process */
+        return;
+    if (record_open(e->ctx->config->run_dir, RUN_ROGUE_RECORD, &record) >= 0 &&
+        record_next(record, &entry) > 0)
+        e->alarmed_process = entry.main;
 }
 
 static void on_line(void *userdata, const char *line)

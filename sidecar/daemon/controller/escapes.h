@@ -21,10 +21,11 @@ struct escapes {
     char notice[DETAIL_TEXT_SIZE]; /* that hook's last line with the prefix SCRIPTS_NOTICE */
     bool alarm_due;                /* notes_raise_rogue_if_due() must raise the alarm "rogue" */
     char alarm_text[DETAIL_TEXT_SIZE];
-    bool only_reported;    /* the alarm is for a copy of the daemon that we do not stop */
-    bool needs_no_process; /* the promote hook has only shipped parts that start no process */
-    bool untracked;        /* the last check said "running", but found no process of the promote hook */
-    bool pid_file_lost;    /* the last check said "running", but the pid file does not name the daemon */
+    bool only_reported;       /* the alarm is for a copy of the daemon that we do not stop */
+    bool needs_no_process;    /* the promote hook has only shipped parts that start no process */
+    bool untracked;           /* the last check said "running", but found no process of the promote hook */
+    bool pid_file_lost;       /* the last check said "running", but the pid file does not name the daemon */
+    uint64_t alarmed_process; /* pidref of the last rogue that a hook has found, and that got an alarm */
     char holder_identity[IDENTITY_TEXT_SIZE]; /* what escapes_observe_members() saved last */
 };
 
@@ -37,6 +38,9 @@ void escapes_end_hook(struct escapes *escapes, enum lease_hook hook, enum hook_o
 
 /* Queues the alarm for a copy of the daemon that the sidecar only reports, and does not stop (R13.5). */
 void escapes_report_copy(struct escapes *escapes, const char *text);
+
+/* Call when the alarm "rogue" is raised. */
+void escapes_note_alarm(struct escapes *escapes);
 
 /*
  * Saves in run_dir how to recognise the controller's daemon (controller/identity.h), as the last holder of
@@ -54,6 +58,11 @@ static inline const char *escapes_notice(const struct escapes *escapes)
 static inline bool escapes_alarm_is_due(const struct escapes *escapes)
 {
     return escapes->alarm_due;
+}
+
+static inline bool escapes_has_alarmed(const struct escapes *escapes, uint64_t process)
+{
+    return process == escapes->alarmed_process;
 }
 
 static inline bool escapes_copy_keeps_running(const struct escapes *escapes)
