@@ -141,11 +141,13 @@ int saver_new(struct loop *loop, const char *dir, const char *member, saver_fn o
     snprintf(s->member, sizeof s->member, "%s", member);
     int r = s->dir ? work_start(&s->work, loop, &spec) : -ENOMEM;
 
-    if (r < 0)
-        saver_free(s);
-    else
-        *ret = s;
-    return r;
+    if (r < 0) {
+        free(s->dir);
+        free(s);
+        return r;
+    }
+    *ret = s;
+    return 0;
 }
 
 struct saver *saver_free(struct saver *s)
