@@ -22,9 +22,9 @@
 
 static struct timer *find_timer(struct timers *all, const char *name)
 {
-    TIMERS_FOREACH(t, all)
-    if (strcmp(t->row.name, name) == 0)
-        return t;
+    TIMERS_FOREACH (t, all)
+        if (strcmp(t->row.name, name) == 0)
+            return t;
     return NULL;
 }
 
@@ -106,8 +106,7 @@ static int queue_row(struct timers *all, const struct timer *t)
 /* A stall must not fill the queue. But the row of a stop never waits, because the sidecar may end. */
 static void send_rows(struct timers *all)
 {
-    TIMERS_FOREACH(t, all)
-    {
+    TIMERS_FOREACH (t, all) {
         if (!t->unsent || (t->sending > 0 && t->row.stopped_ms == 0) || queue_row(all, t) < 0)
             continue;
         t->unsent = false;
@@ -232,8 +231,8 @@ static void begin_epoch(struct timers *all, const struct lease_command *c)
     all->claim.epoch = c->note.epoch;
     all->began_ns = clocks_boot_ns();
     all->began_ms = c->note.role == LEASE_PROMOTING ? clocks_wall_ms() : 0;
-    TIMERS_FOREACH(t, all)
-    t->seen = (struct timer_run){};
+    TIMERS_FOREACH (t, all)
+        t->seen = (struct timer_run){};
     read_table(all);
 }
 
@@ -257,8 +256,8 @@ void timers_write_order(struct timers *all)
         return;
     all->phase = TIMERS_ORDERED;
     all->file.count = 0;
-    TIMERS_FOREACH(t, all)
-    make_order(all, t, &all->file.list[all->file.count++]);
+    TIMERS_FOREACH (t, all)
+        make_order(all, t, &all->file.list[all->file.count++]);
     timer_runs_save(all->ctx->config->run_dir, RUN_TIMERS_ORDER, all->claim.epoch,
                     &all->file); /* else none runs */
 }
@@ -302,9 +301,9 @@ static void begin_recording(struct timers *all)
     if (!take_gaps(all) && all->began_ms != 0)
         return; /* the gaps are still open, so the rows must stay as they are */
     all->phase = TIMERS_RECORDING;
-    TIMERS_FOREACH(t, all)
-    if (t->seen.name[0])
-        timers_observe(all, &t->seen);
+    TIMERS_FOREACH (t, all)
+        if (t->seen.name[0])
+            timers_observe(all, &t->seen);
 }
 
 /* Our own last row may be newer than the stored one. */
@@ -313,8 +312,7 @@ static void take_rows(struct timers *all, const struct table *table)
     const struct client_statement deletion = {.low_priority = true, .precedes_outcomes = true};
     struct timer_row row;
 
-    TIMERS_FOREACH(t, all)
-    {
+    TIMERS_FOREACH (t, all) {
         row = (struct timer_row){};
         strcpy(row.name, t->row.name);
         if (!t->unsent && t->sending == 0 && t->row.epoch + 1 != all->claim.epoch)
@@ -335,9 +333,9 @@ static void take_rows(struct timers *all, const struct table *table)
 
 static bool expects_stop_record(struct timers *all)
 {
-    TIMERS_FOREACH(t, all)
-    if (t->row.epoch != 0 && t->row.epoch + 1 == all->claim.epoch && t->row.stopped_ms == 0)
-        return all->was_released && clocks_boot_ns() - all->began_ns < STOP_RECORD_NS;
+    TIMERS_FOREACH (t, all)
+        if (t->row.epoch != 0 && t->row.epoch + 1 == all->claim.epoch && t->row.stopped_ms == 0)
+            return all->was_released && clocks_boot_ns() - all->began_ns < STOP_RECORD_NS;
     return false;
 }
 
@@ -393,9 +391,9 @@ static void end_epoch(struct timers *all)
 {
     if (all->phase == TIMERS_RECORDING) {
         timer_runs_load(all->ctx->config->run_dir, RUN_TIMERS_STOP, all->claim.epoch, &all->file);
-        TIMERS_FOREACH(t, all)
-        if (t->row.epoch == all->claim.epoch)
-            record_stop(all, t, timer_runs_find(&all->file, t->row.name));
+        TIMERS_FOREACH (t, all)
+            if (t->row.epoch == all->claim.epoch)
+                record_stop(all, t, timer_runs_find(&all->file, t->row.name));
     }
     all->phase = TIMERS_IDLE;
 }
