@@ -77,7 +77,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
 
 const char *finding_code(const struct finding *finding)
 {
-    return finding->kind == REPORT_NO_KIND ? NULL : kinds[finding->kind].code;
+    return kinds[finding->kind].code;
 }
 
 const char *finding_level_name(enum finding_level level)
@@ -86,19 +86,6 @@ const char *finding_level_name(enum finding_level level)
 
     return names[level];
 }
-
-[[gnu::format(printf, 5, 0)]] static void set_texts(struct finding *finding, const char *topic,
-                                                    const char *where, const char *remedy, const char *format,
-                                                    va_list args)
-{
-    utf8_copy(finding->topic, sizeof finding->topic, topic);
-    utf8_copy(finding->where, sizeof finding->where, where ? where : "");
-    utf8_copy(finding->remedy, sizeof finding->remedy, remedy ? remedy : "");
-    vsnprintf(finding->text, sizeof finding->text, format, args);
-    utf8_sanitise(finding->text);
-}
-
-/* ---------------------------------------------------------------- the list of a report */
 
 void report_add(struct lease_report *report, enum report_kind kind, const char *member, const char *remedy,
                 const char *format, ...)
@@ -111,9 +98,13 @@ void report_add(struct lease_report *report, enum report_kind kind, const char *
 
     finding->kind = kind;
     finding->level = kinds[kind].level;
+    utf8_copy(finding->topic, sizeof finding->topic, kinds[kind].topic);
+    utf8_copy(finding->where, sizeof finding->where, member);
+    utf8_copy(finding->remedy, sizeof finding->remedy, remedy);
     va_start(args, format);
-    set_texts(finding, kinds[kind].topic, member, remedy, format, args);
+    vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);
+    utf8_sanitise(finding->text);
 }
 
 const char *report_attribute(const char *member, const char *published, char ret[FINDING_TEXT_SIZE])
@@ -168,52 +159,4 @@ const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE
     if (finding->level == FINDING_STATE && ret[0] >= 'a' && ret[0] <= 'z')
         ret[0] = (char)(ret[0] - 'a' + 'A');
     return ret;
-}
-
-/* ---------------------------------------------------------------- the list of `check` */
-
-/* A full list drops its first finding of a lower level, so that failures are always shown. */
-static bool make_room(struct findings *f, enum finding_level level)
-{
-    for (size_t i = 0; f->count == FINDINGS_MAX && i < f->count; i++)
-        if (f->list[i].level < level)
-            memmove(&f->list[i], &f->list[i + 1], (--f->count - i) * sizeof f->list[0]);
-    return f->count < FINDINGS_MAX;
-}
-
-struct finding *findings_add(struct findings *f, enum finding_level level, const char *topic,
-                             const char *where, const char *remedy, const char *format, ...)
-{
-    va_list args;
-
-    f->level_counts[level]++;
-    if (!make_room(f, level))
-        return NULL;
-    struct finding *finding = &f->list[f->count++];
-
-    finding->kind = REPORT_NO_KIND;
-    finding->level = level;
-    va_start(args, format);
-    set_texts(finding, topic, where, remedy, format, args);
-    va_end(args);
-    return finding;
-}
-
-enum finding_level findings_worst_level(const struct findings *f)
-{
-    if (f->level_counts[FINDING_FAIL] > 0)
-        return FINDING_FAIL;
-    if (f->level_counts[FINDING_WARN] > 0)
-        return FINDING_WARN;
-    return f->level_counts[FINDING_WARN_EXIT_0] > 0 ? FINDING_WARN_EXIT_0 : FINDING_OK;
-}
-
-const struct finding *findings_first_worst(const struct findings *f)
-{
-    enum finding_level worst = findings_worst_level(f);
-
-    for (size_t i = 0; worst != FINDING_OK && i < f->count; i++)
-        if (f->list[i].level == worst)
-            return &f->list[i];
-    return NULL;
 }

@@ -10,7 +10,6 @@
 #define FINDING_TOPIC_SIZE  16
 #define FINDING_WHERE_SIZE  256
 #define FINDING_TEXT_SIZE   768
-#define FINDINGS_MAX        160
 #define REPORT_FINDINGS_MAX 96
 #define REPORT_LINE_SIZE    (FINDING_TEXT_SIZE + LEASE_NAME_MAX + 2)
 
@@ -107,15 +106,13 @@ struct report_kind_info {
 struct finding {
     enum finding_level level;
     enum report_kind kind;
-    char topic[FINDING_TOPIC_SIZE]; /* one word */
-    char where[FINDING_WHERE_SIZE]; /* a member; in `check` also an endpoint or a file. May be empty */
+    char topic[FINDING_TOPIC_SIZE];                          /* one word */
+    char where[FINDING_WHERE_SIZE];                          /* a member. May be empty */
     char text[FINDING_TEXT_SIZE], remedy[FINDING_TEXT_SIZE]; /* the remedy may be empty */
 };
 
-const char *finding_code(const struct finding *finding);  /* NULL: it has no kind */
+const char *finding_code(const struct finding *finding);
 const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "NOTE", "WARN", "FAIL" */
-
-/* ---------------------------------------------------------------- the list of a report */
 
 /* Findings about the whole lease are added first. So an overflow drops only findings about members. */
 struct lease_report {
@@ -153,22 +150,3 @@ bool report_is_warning(const struct finding *finding);
  * before it, so its text gets a capital letter.
  */
 const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE]);
-
-/* ---------------------------------------------------------------- the list of `check` */
-
-struct findings {
-    size_t count; /* entries in @list; @level_counts also counts the findings that did not fit */
-    struct finding list[FINDINGS_MAX];
-    size_t level_counts[FINDING_LEVELS];
-};
-
-/* @where and @remedy may be NULL. Returns the finding, or NULL if the list is full. */
-[[gnu::format(printf, 6, 7)]] struct finding *findings_add(struct findings *f, enum finding_level level,
-                                                           const char *topic, const char *where,
-                                                           const char *remedy, const char *format, ...);
-
-/* The worst of all levels: OK, WARN_EXIT_0, WARN or FAIL. */
-enum finding_level findings_worst_level(const struct findings *f);
-
-/* The first finding of the worst level; NULL when all is well. */
-const struct finding *findings_first_worst(const struct findings *f);

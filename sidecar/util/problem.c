@@ -47,6 +47,12 @@ bool problem_set(struct problem *problem, const char *message, ...)
     return true;
 }
 
+void problems_deinit(struct problems *problems)
+{
+    free(problems->list);
+    *problems = (struct problems){};
+}
+
 void problem_vprint(FILE *file, const char *prefix, const char *message, va_list args)
 {
     _cleanup_(freep) char *all = NULL;

@@ -22,6 +22,14 @@ struct problem {
     unsigned code; /* for a program, which must not search the text. Its maker declares the values. 0: none */
 };
 
+/* A list on the heap (util/heap.h). */
+struct problems {
+    struct problem *list;
+    size_t count;
+};
+
+void problems_deinit(struct problems *problems);
+
 /* Fills @problem from a message, and cuts what does not fit. Never allocates. Returns true. */
 [[gnu::format(printf, 2, 3)]] bool problem_set(struct problem *problem, const char *message, ...);
 [[gnu::format(printf, 2, 0)]] void problem_vset(struct problem *problem, const char *message, va_list args);

@@ -41,15 +41,15 @@ static void for_each_kind(bool (*reaches_reader)(const struct report_kind_info *
 
 static bool reaches_check(const struct report_kind_info *info)
 {
-    const struct finding *f = &findings.list[0];
-
     reports_made = 0;
     check_all(&facts, &findings);
+    const struct check_finding *f = &findings.list[0];
+
     assert_int_equal(reports_made, 1);
     assert_true(info->check_level != FINDING_STATE && info->level != FINDING_WARN_EXIT_0);
     assert_true(info->check_level > info->level ||
                 strcmp(finding_level_name(info->check_level), finding_level_name(info->level)) == 0);
-    return finding_code(f) == info->code && strcmp(f->remedy, REMEDY) == 0 && !strchr(f->text, '{') &&
+    return f->code == info->code && strcmp(f->remedy, REMEDY) == 0 && !strchr(f->text, '{') &&
            strcmp(finding_level_name(f->level), finding_level_name(info->check_level)) == 0;
 }
 

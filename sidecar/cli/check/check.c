@@ -69,12 +69,12 @@ void check_add_report(const struct lease_report *report, struct findings *f)
 {
     REPORT_FOREACH (finding, report) {
         const struct report_kind_info *info = report_info(finding);
-        struct finding *added =
+        struct check_finding *added =
             findings_add(f, info->check_level, finding->topic, finding->where, finding->remedy, "%s",
                          info->check_text ? advise(info->check_text) : finding->text);
 
-        if (added)
-            added->kind = finding->kind;
+        added->kind = finding->kind;
+        added->code = info->code;
     }
 }
 

@@ -1,9 +1,14 @@
 #pragma once
 /* Turns facts into findings, each with a reason and a remedy. Pure: no clock, no file, no database. */
 #include "cli/check/facts.h"
+#include "cli/check/findings.h"
 #include "report/lease_report.h"
 
 #define CHECK_INIT_REMEDY "run {init}"
+
+/* Adds a fault in one node's catalog that init repairs. check_catalogs() then names that node. */
+#define check_add_for_init(f, level, topic, ...)                                                             \
+    (void)(findings_add(f, level, topic, NULL, advise(CHECK_INIT_REMEDY), __VA_ARGS__)->needs_init = true)
 
 /* The lease's report (R22), and all of its findings as those of `check`. */
 void check_make_report(const struct check_facts *facts, struct lease_report *ret);
@@ -49,7 +54,8 @@ void check_quick_ttl(const struct check_facts *facts, struct findings *f);
 
 /* For enable: the times that the quick ttl gives, and why this host could not use it (NULL: it could). */
 void check_describe_quick_ttl(const struct check_facts *facts, char *buf, size_t size);
-const char *check_quick_ttl_obstacle(const struct check_facts *facts);
+/* @can_pulse: check_stall_setup() has no warning. */
+const char *check_quick_ttl_obstacle(const struct check_facts *facts, bool can_pulse);
 
 /* All of the above. */
 void check_all(const struct check_facts *facts, struct findings *f);

@@ -6,11 +6,9 @@
 #include "database/link/remedy.h"
 #include "database/schema/schema.h"
 #include "util/advice.h"
-#include "util/format.h"
+#include "util/cleanup.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
-
-#define NAMES_SIZE 400
 
 static const char *node_name(const struct node_facts *n)
 {
@@ -21,15 +19,14 @@ static const char *node_name(const struct node_facts *n)
  * Advises init on the node's own host. init repairs only the node that it logs in to, and an administrator
  * can seldom log in from another host.
  */
-static void format_init_remedy(const struct node_facts *n, char buf[FINDING_TEXT_SIZE])
+static char *format_init_remedy(const struct node_facts *n)
 {
     const char *socket = facts_node_value(n, "socket");
 
     if (starts_with(n->endpoint, "unix:"))
-        snprintf(buf, FINDING_TEXT_SIZE, advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
-    else
-        snprintf(buf, FINDING_TEXT_SIZE, advise("on the host of %s, run {init} --socket %s"), node_name(n),
-                 socket[0] ? socket : "PATH");
+        return heap_format(advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
+    return heap_format(advise("on the host of %s, run {init} --socket %s"), node_name(n),
+                       socket[0] ? socket : "PATH");
 }
 
 /* ---- one node ---- */
@@ -41,29 +38,34 @@ static void format_init_remedy(const struct node_facts *n, char buf[FINDING_TEXT
 static void check_objects(const struct schema_inventory *r, struct findings *f)
 {
     if (r->lacks_list)
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY),
-                     "routines or their grants are missing, even list_objects, which would name them");
+        check_add_for_init(f, FINDING_FAIL, "schema",
+                           "routines or their grants are missing, even list_objects, which would name them");
     else if (!r->known)
-        findings_add(
-            f, FINDING_WARN_EXIT_0, "schema", NULL, advise(CHECK_INIT_REMEDY),
+        check_add_for_init(
+            f, FINDING_WARN_EXIT_0, "schema",
             "the schema records no revision, or the account may not read that: its parts are not checked");
     if (r->missing_count > 0)
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY), "%u part(s) are missing: %s",
-                     r->missing_count, r->missing);
+        check_add_for_init(f, FINDING_FAIL, "schema", "%u part(s) are missing: %s", r->missing_count,
+                           r->missing);
     if (r->outdated_count > 0)
-        findings_add(f, FINDING_WARN, "schema", NULL, advise(CHECK_INIT_REMEDY),
-                     "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
-                     r->outdated);
+        check_add_for_init(f, FINDING_WARN, "schema",
+                           "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
+                           r->outdated);
 }
 
 /* check_unknown() reports the other failures. */
 static void check_routines_run(const struct read_failure *failure, struct findings *f)
 {
-    if (facts_failure_stops_routines(failure))
-        findings_add(f, FINDING_FAIL, "schema", NULL,
-                     remedy_for_server_fault(failure->error) ?: advise(CHECK_INIT_REMEDY),
+    const char *remedy = remedy_for_server_fault(failure->error);
+
+    if (!facts_failure_stops_routines(failure))
+        return;
+    struct check_finding *added =
+        findings_add(f, FINDING_FAIL, "schema", NULL, remedy ?: advise(CHECK_INIT_REMEDY),
                      "our routines cannot run, and a takeover and guard() need them: %s (error %u)",
                      failure->text, failure->error);
+
+    added->needs_init = !remedy;
 }
 
 static void check_catalog(const struct check_facts *facts, const struct node_facts *n, struct findings *f)
@@ -71,8 +73,8 @@ static void check_catalog(const struct check_facts *facts, const struct node_fac
     const struct catalog_facts *c = &n->catalog;
 
     if (n->server.schema == WORKER_SCHEMA_NONE) {
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY),
-                     "there is no schema galera_lease, or the account may not see it");
+        check_add_for_init(f, FINDING_FAIL, "schema",
+                           "there is no schema galera_lease, or the account may not see it");
         return;
     }
     if (c->schema_failure.text[0])
@@ -90,19 +92,18 @@ static void compare_texts(const struct node_facts *first, const struct node_fact
 {
     const struct schema_part *parts = schema_texts[n->server.server].parts;
     const uint32_t *ours = n->catalog.schema.checksums, *theirs = first->catalog.schema.checksums;
-    char names[NAMES_SIZE] = "", remedy[FINDING_TEXT_SIZE], second_remedy[FINDING_TEXT_SIZE];
+    _cleanup_(freep) char *names = NULL;
 
     for (size_t i = 0; parts[i].sql; i++)
         if (ours[i] && theirs[i] && ours[i] != theirs[i])
-            strbuf_append_item(names, sizeof names,
-                               FORMAT(NAMES_SIZE, "%s%s",
-                                      parts[i].kind == SCHEMA_PART_ACCOUNT ? "the grants of " : "",
-                                      parts[i].name));
-    if (!names[0])
+            heap_append(&names, "%s%s%s", names ? ", " : "",
+                        parts[i].kind == SCHEMA_PART_ACCOUNT ? "the grants of " : "", parts[i].name);
+    if (!names)
         return;
-    format_init_remedy(n, remedy);
-    format_init_remedy(first, second_remedy);
-    strbuf_append_or_cut(remedy, sizeof remedy, " (if that changes nothing: %s)", second_remedy);
+    _cleanup_(freep) char *remedy = format_init_remedy(n);
+    _cleanup_(freep) char *second_remedy = format_init_remedy(first);
+
+    heap_append(&remedy, " (if that changes nothing: %s)", second_remedy);
     findings_add(f, FINDING_FAIL, "schema", n->endpoint, remedy,
                  "it differs from %s, so a takeover or guard() may fail on one of them: %s", node_name(first),
                  names);
@@ -118,7 +119,7 @@ static void compare_with_first(const struct check_facts *facts, const struct nod
         }
 }
 
-static bool has_finding(const struct findings *f, const struct finding *wanted)
+static bool has_finding(const struct findings *f, const struct check_finding *wanted)
 {
     for (size_t i = 0; i < f->count; i++)
         if (strcmp(f->list[i].text, wanted->text) == 0)
@@ -127,7 +128,7 @@ static bool has_finding(const struct findings *f, const struct finding *wanted)
 }
 
 static bool all_nodes_have(const struct check_facts *facts, const struct findings *by_node,
-                           const struct finding *wanted)
+                           const struct check_finding *wanted)
 {
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].catalog.read && !has_finding(&by_node[i], wanted))
@@ -146,34 +147,32 @@ static bool has_lost_table(const struct check_facts *facts, const struct node_fa
 }
 
 static void add_for_node(const struct check_facts *facts, const struct node_facts *n,
-                         const struct finding *one, struct findings *f)
+                         const struct check_finding *one, struct findings *f)
 {
-    char remedy[FINDING_TEXT_SIZE];
+    _cleanup_(freep) char *init_there = one->needs_init ? format_init_remedy(n) : NULL;
+    const char *remedy = init_there ?: one->remedy;
 
-    strcpy(remedy, one->remedy);
     if (one->level == FINDING_FAIL && has_lost_table(facts, n))
-        strcpy(remedy, "if this stays, that node has lost data, and needs a full state transfer: stop it, "
-                       "remove its grastate.dat and start it again");
-    else if (starts_with(remedy, advise(CHECK_INIT_REMEDY)))
-        format_init_remedy(n, remedy);
+        remedy = "if this stays, that node has lost data, and needs a full state transfer: stop it, "
+                 "remove its grastate.dat and start it again";
     findings_add(f, one->level, one->topic, n->endpoint, remedy, "%s", one->text);
 }
 
 void check_catalogs(const struct check_facts *facts, bool merge, struct findings *f)
 {
-    static struct findings by_node[CONFIG_ENDPOINTS_MAX];
+    struct findings by_node[CONFIG_ENDPOINTS_MAX] = {};
 
-    for (size_t i = 0; i < facts->node_count; i++) {
-        by_node[i].count = 0;
+    for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].catalog.read)
             check_catalog(facts, &facts->nodes[i], &by_node[i]);
-    }
     for (size_t i = 0; i < facts->node_count; i++) {
-        for (const struct finding *one = by_node[i].list; one < by_node[i].list + by_node[i].count; one++)
-            if (!merge || !all_nodes_have(facts, by_node, one))
-                add_for_node(facts, &facts->nodes[i], one, f);
-            else if (!has_finding(f, one))
-                findings_add(f, one->level, one->topic, NULL, one->remedy, "%s", one->text);
+        FINDINGS_FOREACH(one, &by_node[i])
+        if (!merge || !all_nodes_have(facts, by_node, one))
+            add_for_node(facts, &facts->nodes[i], one, f);
+        else if (!has_finding(f, one))
+            findings_add(f, one->level, one->topic, NULL, one->remedy, "%s", one->text);
         compare_with_first(facts, &facts->nodes[i], f);
     }
+    for (size_t i = 0; i < facts->node_count; i++)
+        findings_deinit(&by_node[i]);
 }

@@ -29,14 +29,15 @@ static size_t check_missing_rights(const struct check_facts *facts, const struct
     bool selects = has_on_schema(c, "SELECT"), executes = has_on_schema(c, "EXECUTE");
 
     if (!selects || !executes)
-        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                     "the account lacks %s%s%s on galera_lease.*", selects ? "" : "SELECT",
-                     selects || executes ? "" : " and ", executes ? "" : "EXECUTE");
+        check_add_for_init(f, FINDING_FAIL, "rights", "the account lacks %s%s%s on galera_lease.*",
+                           selects ? "" : "SELECT", selects || executes ? "" : " and ",
+                           executes ? "" : "EXECUTE");
     else if (c->access == LEASE_ACCESS_DENIED)
-        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                     "the account has no row for the lease %s in galera_lease.lease_access, so no member "
-                     "that uses it can lead",
-                     facts->config->name);
+        check_add_for_init(
+            f, FINDING_FAIL, "rights",
+            "the account has no row for the lease %s in galera_lease.lease_access, so no member "
+            "that uses it can lead",
+            facts->config->name);
     return !selects || !executes || c->access == LEASE_ACCESS_DENIED;
 }
 

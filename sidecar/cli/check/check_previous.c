@@ -120,8 +120,7 @@ static size_t check_missing_grants(const struct check_facts *facts, const struct
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(c, &sync_grants[i], missing);
     if (count > 0)
-        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                     "the account lacks %zu right(s): %s", count, missing);
+        check_add_for_init(f, FINDING_FAIL, "rights", "the account lacks %zu right(s): %s", count, missing);
     return count;
 }
 
@@ -156,8 +155,7 @@ static size_t check_lost_grants(const struct check_facts *facts, const struct no
                 strbuf_append_item(names, sizeof names, theirs->grants[i] + strlen("GRANT "));
     }
     if (names[0])
-        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                     "it lacks grants that another node has: %s", names);
+        check_add_for_init(f, FINDING_FAIL, "rights", "it lacks grants that another node has: %s", names);
     return names[0] != '\0';
 }
 
@@ -167,8 +165,8 @@ size_t check_previous_grants(const struct check_facts *facts, const struct node_
 
     if (!has_sidecar_role(c) || c->role[0])
         return check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f);
-    findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
-                 "the account has the role galera_lease_sidecar, but not as its default: the role's "
-                 "rights do not apply");
+    check_add_for_init(f, FINDING_FAIL, "rights",
+                       "the account has the role galera_lease_sidecar, but not as its default: the role's "
+                       "rights do not apply");
     return 1;
 }

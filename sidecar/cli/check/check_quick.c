@@ -40,9 +40,8 @@ void check_describe_quick_ttl(const struct check_facts *facts, char *buf, size_t
                          seconds(lease_timing_silence_ns(&t)), FORMAT_DURATION(t.kill_budget_ns));
 }
 
-const char *check_quick_ttl_obstacle(const struct check_facts *facts)
+const char *check_quick_ttl_obstacle(const struct check_facts *facts, bool can_pulse)
 {
-    static struct findings unused;
     const struct config *c = facts->config;
     uint64_t size = 0;
 
@@ -52,8 +51,7 @@ const char *check_quick_ttl_obstacle(const struct check_facts *facts)
         size = max_u64(size, n->reached ? n->view.size : 0);
     if (size != 0 && size < 3)
         return "the cluster has fewer than three nodes";
-    unused.count = 0;
-    return check_stall_setup(facts, &unused) > 0 ? "this host cannot pulse on each node" : NULL;
+    return can_pulse ? NULL : "this host cannot pulse on each node";
 }
 
 static bool has_quick_standby(const struct check_facts *facts)

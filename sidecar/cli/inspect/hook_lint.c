@@ -18,6 +18,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/run_dir.h"
 #include "util/strbuf.h"
@@ -29,10 +30,9 @@
 #define SCRIPT_SIZE       65536
 #define SYNTAX_TIMEOUT_MS 5000
 
-#define CHECK_CONFIG_LINE   "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
-#define HEAD_SIZE           8192                               /* bytes searched for that line */
-#define BUDGET_NS           (5 * LEASE_NS_PER_S)
-#define MISSING_FILE_SUFFIX ": No such file or directory" /* it may be written later */
+#define CHECK_CONFIG_LINE "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
+#define HEAD_SIZE         8192                               /* bytes searched for that line */
+#define BUDGET_NS         (5 * LEASE_NS_PER_S)
 
 /* ---------------------------------------------------------------- the files of a hook */
 
@@ -298,27 +298,26 @@ static void find_unsafe(const struct config *c, struct problem *ret)
 struct escape_check {
     const char *hook;
     struct problem *problem;
-    bool has_units;
+    bool has_units, starts;
 };
 
 static bool hands_work_over(const char *text, const char *path, void *userdata)
 {
     const struct escape_check *check = userdata;
-    bool starts = strcmp(check->hook, "the fence") != 0;
     char unit[WORDLIST_WORD_SIZE];
     const char *tool = NULL;
 
     if (check->has_units && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of our early hooks/systemd */
         return false;
     if (access("/run/systemd/system", F_OK) == 0)
-        tool = command_line_find_unit(text, starts, unit);
+        tool = command_line_find_unit(text, check->starts, unit);
     if (tool)
         return problem_set(check->problem,
                            "%s calls %s, which hands the work to systemd. galera-lease cannot follow or kill "
                            "such a controller, and that stop can outlast the lease\n"
                            "use the unit, which needs no hooks: galera-lease enable --unit %s",
                            path ? path : check->hook, tool, unit);
-    tool = starts ? command_line_find_delegator(text) : NULL;
+    tool = check->starts ? command_line_find_delegator(text) : NULL;
     return tool &&
            problem_set(check->problem,
                        "%s calls %s, which has another daemon do the work. galera-lease cannot follow "
@@ -331,7 +330,7 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
 {
     const struct hook_scripts commands = config_user_commands(c);
     struct escape_check escape = {commands.is_command ? "controller_command" : "promote", &ret->escape,
-                                  c->controller_unit[0] != '\0'};
+                                  c->controller_unit[0] != '\0', .starts = true};
     struct problem problem = {};
 
     *ret =
@@ -346,6 +345,7 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
     if (hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &escape))
         return;
     escape.hook = "the fence";
+    escape.starts = false;
     hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &escape);
 }
 
@@ -353,8 +353,8 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
 
 struct hook_check {
     const struct config *config;
-    struct config_errors *errors;
-    char last_line[512]; /* the last line of output: the error */
+    struct problems found;
+    char last_line[PROBLEM_TEXT_SIZE]; /* the last line of output: the error */
 };
 
 static bool supports_config_test(const char *path)
@@ -373,14 +373,14 @@ static void keep_last_line(void *userdata, const char *line)
     snprintf(check->last_line, sizeof check->last_line, "%s", line);
 }
 
-static void add_problem(struct config_errors *e, const char *text)
+/* A hook may be the user's, and reports only a line. That may end with the C library's words for an errno. */
+static enum hook_config_fault classify(const char *line)
 {
-    size_t length = strlen(text);
-    bool missing = length > strlen(MISSING_FILE_SUFFIX) &&
-                   strcmp(text + length - strlen(MISSING_FILE_SUFFIX), MISSING_FILE_SUFFIX) == 0;
+    const char *cause = strrchr(line, ':') ?: "";
 
-    config_errors_add(e, missing ? CONFIG_WARNING : CONFIG_NONFATAL, "%s%s", missing ? "warning: " : "",
-                      text);
+    if (strcmp(cause, ": No such file or directory") == 0)
+        return HOOK_CONFIG_MISSING;
+    return strstr(line, "Permission denied") ? HOOK_CONFIG_FORBIDDEN : HOOK_CONFIG_WRONG;
 }
 
 static void run_hook(struct hook_check *check, const char *path)
@@ -388,11 +388,15 @@ static void run_hook(struct hook_check *check, const char *path)
     check->last_line[0] = '\0';
     enum hook_outcome outcome = run_check_config(check->config, path, "check-config", keep_last_line, check);
 
-    if (outcome == HOOK_FAILED && check->last_line[0])
-        add_problem(check->errors, check->last_line);
-    else if (outcome == HOOK_FAILED)
-        add_problem(check->errors,
-                    FORMAT(PATH_MAX, "%s has rejected its configuration, and printed no reason", path));
+    if (outcome != HOOK_FAILED)
+        return;
+    struct problem *problem = HEAP_ADD(check->found.list, check->found.count);
+
+    if (check->last_line[0])
+        problem_set(problem, "%s", check->last_line);
+    else
+        problem_set(problem, "%s has rejected its configuration, and printed no reason", path);
+    problem->code = (int)classify(check->last_line);
 }
 
 /* A hook, or a directory of them. */
@@ -418,9 +422,9 @@ static const char *hook_path(const struct config *c, size_t row)
     return option_rows[row].flags & OPTION_HOOK ? (const char *)c + option_rows[row].offset : "";
 }
 
-void hook_lint_test_configs(const struct config *c, struct config_errors *errors)
+struct problems hook_lint_test_configs(const struct config *c)
 {
-    struct hook_check check = {.config = c, .errors = errors};
+    struct hook_check check = {.config = c};
 
     for (size_t i = 0; i < option_row_count; i++) {
         const char *path = hook_path(c, i);
@@ -431,4 +435,5 @@ void hook_lint_test_configs(const struct config *c, struct config_errors *errors
         if (!seen)
             verify_path(&check, path);
     }
+    return check.found;
 }

@@ -22,5 +22,12 @@ bool hook_lint_search(const struct config *config, enum script_option hook, hook
 
 /* ---------------------------------------------------------------- the hooks' own configuration files */
 
-/* Runs each hook that supports this. Adds non-fatal errors, or warnings if a file does not exist yet. */
-void hook_lint_test_configs(const struct config *config, struct config_errors *errors);
+/* The codes of their problems. */
+enum hook_config_fault {
+    HOOK_CONFIG_WRONG = 1,
+    HOOK_CONFIG_MISSING,   /* the file may be written later */
+    HOOK_CONFIG_FORBIDDEN, /* to this user */
+};
+
+/* Runs each hook that supports this. The problems have no remedy. */
+struct problems hook_lint_test_configs(const struct config *config);

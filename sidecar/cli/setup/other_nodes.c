@@ -20,7 +20,7 @@
  * Only a failure that names a node counts. One without a name applies to init's own node, too, and init has
  * already said why it did not repair that.
  */
-static bool needs_repair(const struct finding *one)
+static bool needs_repair(const struct check_finding *one)
 {
     return one->level == FINDING_FAIL && one->where[0];
 }
@@ -31,8 +31,9 @@ static bool examine(const struct collect_login *login, const struct worker_facts
 {
     bool has_own = false, well = true;
 
+    facts_deinit(facts);
     memset(facts, 0, sizeof *facts);
-    memset(f, 0, sizeof *f);
+    findings_deinit(f);
     facts->config = login->config;
     collect_catalogs(login, facts);
     for (struct node_facts *n = facts->nodes; n < facts->nodes + facts->node_count; n++) {
@@ -89,7 +90,8 @@ static int print_repairs(const struct findings *f, const char *own_name)
 {
     int r = CLI_OK;
 
-    for (const struct finding *one = f->list; one < f->list + f->count; one++) {
+    FINDINGS_FOREACH(one, f)
+    {
         if (!needs_repair(one))
             continue;
         if (r == CLI_OK)
@@ -105,7 +107,7 @@ static int print_repairs(const struct findings *f, const char *own_name)
 int other_nodes_verify(struct session *admin, const char *password, char *ret_note, size_t size)
 {
     static struct check_facts facts;
-    static struct findings findings;
+    _cleanup_(findings_deinit) struct findings findings = {};
     const struct collect_login login = {.config = admin->config, .password = password, .limit_ns = LIMIT_NS};
     const struct worker_facts own = *blocking_facts(admin->db);
     uint64_t nodes = 0;

@@ -19,7 +19,8 @@
 #include "cli/terminal.h"
 #include "controller/hook/hook.h"
 #include "util/advice.h"
-#include "util/strbuf.h"
+#include "util/cleanup.h"
+#include "util/heap.h"
 
 static int exit_code(const struct findings *f, bool unreadable_password)
 {
@@ -38,24 +39,26 @@ static int exit_code(const struct findings *f, bool unreadable_password)
 
 /* ---- output ---- */
 
-static void format_counts(const struct findings *f, char *buf, size_t size)
+static char *format_counts(const struct findings *f)
 {
-    snprintf(buf, size, "%zu failed, %zu warning(s), %zu passed, %zu skipped", f->level_counts[FINDING_FAIL],
-             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_WARN_EXIT_0],
-             f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], f->level_counts[FINDING_SKIP]);
+    return heap_format("%zu failed, %zu warning(s), %zu passed, %zu skipped", f->level_counts[FINDING_FAIL],
+                       f->level_counts[FINDING_WARN] + f->level_counts[FINDING_WARN_EXIT_0],
+                       f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE],
+                       f->level_counts[FINDING_SKIP]);
 }
 
-static void format_summary(const struct findings *f, char *buf, size_t size)
+static char *format_summary(const struct findings *f)
 {
-    const struct finding *worst = findings_first_worst(f);
+    const struct check_finding *worst = findings_first_worst(f);
+    char *text = format_counts(f);
 
-    format_counts(f, buf, size);
     if (worst)
-        strbuf_append_or_cut(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "",
-                             worst->where, worst->text);
+        heap_append(&text, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "", worst->where,
+                    worst->text);
+    return text;
 }
 
-static void print_finding(const struct finding *finding)
+static void print_finding(const struct check_finding *finding)
 {
     problem_print(stdout, "%-4s  %s%s%s: %s\n%s", finding_level_name(finding->level), finding->topic,
                   finding->where[0] ? " " : "", finding->where, finding->text, finding->remedy);
@@ -63,9 +66,8 @@ static void print_finding(const struct finding *finding)
 
 static void print_text(const char *lease, const struct findings *f, int code)
 {
-    char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
+    _cleanup_(freep) char *text = format_summary(f);
 
-    format_summary(f, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
     for (char *block = text; (block = strchr(block, '|'));)
         *block = '/';
@@ -86,12 +88,12 @@ static bool begins_passed_topic(const struct findings *f, size_t index)
 
 static void print_passed_topics(const struct findings *f)
 {
-    char topics[FINDING_TEXT_SIZE] = "";
+    _cleanup_(freep) char *topics = NULL;
 
     for (size_t i = 0; i < f->count; i++)
         if (begins_passed_topic(f, i))
-            strbuf_append_item(topics, sizeof topics, f->list[i].topic);
-    if (topics[0])
+            heap_append_item(&topics, f->list[i].topic);
+    if (topics)
         printf("OK    %s\n", topics);
     if (f->level_counts[FINDING_OK] > 0)
         printf(advise("To see all that passed: {check --long}\n"));
@@ -100,9 +102,8 @@ static void print_passed_topics(const struct findings *f)
 /* The worst findings come first. */
 static void print_for_terminal(const char *lease, const struct findings *f, int code, bool with_passed)
 {
-    char counts[128];
+    _cleanup_(freep) char *counts = format_counts(f);
 
-    format_counts(f, counts, sizeof counts);
     printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, counts);
     for (int level = FINDING_FAIL; level >= (with_passed ? FINDING_OK : FINDING_SKIP); level--)
         for (size_t i = 0; i < f->count; i++)
@@ -110,8 +111,6 @@ static void print_for_terminal(const char *lease, const struct findings *f, int 
                 print_finding(&f->list[i]);
     if (!with_passed)
         print_passed_topics(f);
-    if (f->count == FINDINGS_MAX)
-        printf("Only the worst %d findings were kept\n", FINDINGS_MAX);
 }
 
 /* The JSON has only OK, SKIP, WARN and FAIL. A note is printed as OK; only its remedy sets it apart. */
@@ -123,14 +122,12 @@ static const char *json_level(enum finding_level level)
 static int print_json(const char *lease, const struct findings *f, int code)
 {
     json_t *list = json_array();
-    char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
+    _cleanup_(freep) char *text = format_summary(f);
 
-    format_summary(f, text, sizeof text);
-    for (size_t i = 0; i < f->count; i++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level",
-                                              json_level(f->list[i].level), "topic", f->list[i].topic,
-                                              "where", f->list[i].where, "text", f->list[i].text, "fix",
-                                              f->list[i].remedy, "code", finding_code(&f->list[i])));
+    FINDINGS_FOREACH(one, f)
+    json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level", json_level(one->level),
+                                          "topic", one->topic, "where", one->where, "text", one->text, "fix",
+                                          one->remedy, "code", one->code));
     return output_json(stdout,
                        json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
                                  "exit", code, "summary", text, "findings", list));
@@ -174,22 +171,21 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
 /* The configurations of the hooks themselves: with an error in one, the controller does not start here. */
 static void check_hook_configs(const struct config *c, struct findings *f)
 {
-    static const char unreadable[] = "Permission denied";
-    _cleanup_(config_errors_deinit) struct config_errors errors = {};
+    _cleanup_(problems_deinit) struct problems found = hook_lint_test_configs(c);
 
-    hook_lint_test_configs(c, &errors);
-    for (size_t i = 0; i < errors.nonfatal_count; i++)
-        if (geteuid() != 0 && strstr(errors.nonfatal[i], unreadable))
+    for (size_t i = 0; i < found.count; i++) {
+        const struct problem *p = &found.list[i];
+
+        if (p->code == HOOK_CONFIG_FORBIDDEN && geteuid() != 0)
             findings_add(f, FINDING_SKIP, "hooks", NULL, NULL, "%s: run check as the sidecar's user",
-                         errors.nonfatal[i]);
+                         p->text);
         else
             findings_add(f, FINDING_FAIL, "hooks", NULL,
-                         "correct that file: until then the controller does not start on this host", "%s",
-                         errors.nonfatal[i]);
-    for (size_t i = 0; i < errors.warning_count; i++)
-        findings_add(f, FINDING_FAIL, "hooks", NULL,
-                     "write that file: without it the controller does not start on this host", "%s",
-                     errors.warnings[i] + strlen("warning: "));
+                         p->code == HOOK_CONFIG_MISSING
+                             ? "write that file: without it the controller does not start on this host"
+                             : "correct that file: until then the controller does not start on this host",
+                         "%s", p->text);
+    }
     if (sandbox_is_outdated(c))
         findings_add(f, FINDING_WARN, "hooks", NULL, advise("run {enable} again, then restart the sidecar"),
                      "a hook, command, directory or floating IP does not fit the sidecar's sandbox, so it "
@@ -291,7 +287,7 @@ int verb_check(struct session *s)
     const struct cli_options *o = s->options;
     struct config *c = s->config;
     static struct check_facts facts;
-    static struct findings f;
+    _cleanup_(findings_deinit) struct findings f = {};
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
 
     if (o->config_path[0] == '\0') {

@@ -558,10 +558,10 @@ static bool fails_to_verify_a_node(const struct check_facts *facts)
     return false;
 }
 
-static void print_quick_ttl(const struct check_facts *facts)
+static void print_quick_ttl(const struct check_facts *facts, bool can_pulse)
 {
     const struct lease_timing *t = &facts->config->timing;
-    const char *obstacle = t->quick_ttl_ns != 0 ? check_quick_ttl_obstacle(facts) : NULL;
+    const char *obstacle = t->quick_ttl_ns != 0 ? check_quick_ttl_obstacle(facts, can_pulse) : NULL;
     char text[FINDING_TEXT_SIZE];
 
     if (t->quick_ttl_ns == 0)
@@ -577,7 +577,7 @@ static void print_quick_ttl(const struct check_facts *facts)
 static void warn_about_database(const struct config *c)
 {
     static struct check_facts facts;
-    static struct findings findings;
+    _cleanup_(findings_deinit) struct findings findings = {};
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
     const struct collect_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
 
@@ -591,14 +591,14 @@ static void warn_about_database(const struct config *c)
         check_endpoints(&facts, &findings);
     check_unknown(&facts, &findings);
     check_replication(&facts, &findings);
-    check_stall_setup(&facts, &findings);
+    bool can_pulse = check_stall_setup(&facts, &findings) == 0;
     size_t notes = findings.count;
 
     check_connections(&facts, &findings);
-    print_quick_ttl(&facts);
+    print_quick_ttl(&facts, can_pulse);
     facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
-        const struct finding *one = &findings.list[i];
+        const struct check_finding *one = &findings.list[i];
 
         if (i >= notes)
             output_error("warning: %s: %s\n%s", one->where, one->text, one->remedy);
@@ -626,7 +626,7 @@ static void print_result(const struct enable *e, bool changed)
     if (!(e->is_first_host && e->options.dry_run))
         warn_about_database(e->config);
     else /* the sidecar's account does not exist yet */
-        print_quick_ttl(&(struct check_facts){.config = e->config});
+        print_quick_ttl(&(struct check_facts){.config = e->config}, true);
     enable_hooks_warn_about_rivals(e->config);
     if (!changed)
         enable_result_print_unchanged(e->config);

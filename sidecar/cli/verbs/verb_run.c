@@ -14,6 +14,7 @@
 #include "daemon/daemon.h"
 #include "database/link/worker.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/unreadable.h"
 
@@ -49,6 +50,17 @@ static int print_errors_json(const char *path, const struct config *c, const str
     if (output_json(stdout, all) != CLI_OK)
         return CLI_FAILED;
     return errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
+}
+
+static void test_hook_configs(const struct config *c, struct config_errors *errors)
+{
+    _cleanup_(problems_deinit) struct problems found = hook_lint_test_configs(c);
+
+    for (size_t i = 0; i < found.count; i++)
+        if (found.list[i].code == HOOK_CONFIG_MISSING)
+            config_errors_add(errors, CONFIG_WARNING, "warning: %s", found.list[i].text);
+        else
+            config_errors_add(errors, CONFIG_NONFATAL, "%s", found.list[i].text);
 }
 
 static void lint_hooks(const struct config *c, struct config_errors *errors)
@@ -89,7 +101,7 @@ static void verify_host(const struct config *c, struct config_errors *errors)
 
     verify_directory(c, "state_dir", c->state_dir, errors);
     verify_directory(c, "run_dir", c->run_dir, errors);
-    hook_lint_test_configs(c, errors);
+    test_hook_configs(c, errors);
     lint_hooks(c, errors);
     if (sandbox_is_outdated(c))
         config_errors_add(

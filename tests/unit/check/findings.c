@@ -281,7 +281,7 @@ static const struct {
 static bool has_expected_finding(size_t i)
 {
     for (size_t j = 0; j < findings.count; j++) {
-        const struct finding *finding = &findings.list[j];
+        const struct check_finding *finding = &findings.list[j];
 
         if (finding->level == cases[i].level && strcmp(finding->topic, cases[i].topic) == 0 &&
             strstr(finding->text, cases[i].text) &&
@@ -339,7 +339,7 @@ static void test_older_schema_is_only_a_notice(void **state)
     (void)state;
     fixture_reset();
     previous_schema();
-    findings = (struct findings){};
+    findings_deinit(&findings);
     check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");
@@ -347,30 +347,26 @@ static void test_older_schema_is_only_a_notice(void **state)
 }
 
 /* Text from servers and files is printed to a terminal, so it must be sanitized. */
-static void test_findings_are_sanitised_and_bounded(void **state)
+static void test_findings_are_sanitised(void **state)
 {
     (void)state;
-    memset(&findings, 0, sizeof findings);
-    for (size_t i = 0; i < FINDINGS_MAX + 5; i++)
-        findings_add(&findings, FINDING_FAIL, "x", "a\033[31m", "b\n", "c\007%s", "d\x80");
-    assert_int_equal(findings.count, FINDINGS_MAX);
-    assert_int_equal(findings.level_counts[FINDING_FAIL], FINDINGS_MAX + 5);
+    findings_deinit(&findings);
+    findings_add(&findings, FINDING_FAIL, "x", "a\033[31m", "b\n", "c\007%s", "d\x80");
+    assert_int_equal(findings.level_counts[FINDING_FAIL], 1);
     assert_string_equal(findings.list[0].where, "a?[31m");
     assert_string_equal(findings.list[0].text, "c?d?");
     assert_string_equal(findings.list[0].remedy, "b?");
 }
 
-static void test_failure_is_listed_when_the_list_is_full(void **state)
+static void test_findings_are_neither_dropped_nor_cut(void **state)
 {
     (void)state;
-    memset(&findings, 0, sizeof findings);
-    findings_add(&findings, FINDING_FAIL, "first", NULL, NULL, "text");
-    for (size_t i = 0; i < FINDINGS_MAX; i++)
+    findings_deinit(&findings);
+    for (size_t i = 0; i < 1000; i++)
         findings_add(&findings, FINDING_OK, "passed", NULL, NULL, "text");
-    findings_add(&findings, FINDING_FAIL, "last", NULL, NULL, "text");
-    assert_int_equal(findings.count, FINDINGS_MAX);
-    assert_string_equal(findings.list[0].topic, "first");
-    assert_string_equal(findings.list[FINDINGS_MAX - 1].topic, "last");
+    findings_add(&findings, FINDING_FAIL, "last", NULL, NULL, "%5000s", "");
+    assert_int_equal(findings.count, 1001);
+    assert_int_equal(strlen(findings_first_worst(&findings)->text), 5000);
 }
 
 int check_findings_tests(void)
@@ -379,8 +375,8 @@ int check_findings_tests(void)
         cmocka_unit_test(test_healthy_lease_has_no_warning),
         cmocka_unit_test(test_each_fault_has_its_finding_and_remedy),
         cmocka_unit_test(test_older_schema_is_only_a_notice),
-        cmocka_unit_test(test_findings_are_sanitised_and_bounded),
-        cmocka_unit_test(test_failure_is_listed_when_the_list_is_full),
+        cmocka_unit_test(test_findings_are_sanitised),
+        cmocka_unit_test(test_findings_are_neither_dropped_nor_cut),
     };
 
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);

@@ -168,7 +168,7 @@ void fixture_reset(void)
     strcpy(config.address, "10.0.0.1");
     strcpy(config.check, "/hooks/check");
     memset(&facts, 0, sizeof facts);
-    memset(&findings, 0, sizeof findings);
+    findings_deinit(&findings);
     facts.config = &config;
     facts.node_count = 3;
     for (size_t i = 0; i < 3; i++) {

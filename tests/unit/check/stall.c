@@ -7,7 +7,7 @@
 /* The level of the first finding that has @text in its text or its fix; FINDING_LEVELS: none. */
 static enum finding_level finding_level_for(const char *text)
 {
-    memset(&findings, 0, sizeof findings);
+    findings_deinit(&findings);
     check_all(&facts, &findings);
     for (size_t i = 0; i < findings.count; i++)
         if (strstr(findings.list[i].text, text) || strstr(findings.list[i].remedy, text))
@@ -63,7 +63,7 @@ static void test_forget_is_advised_only_after_long_silence(void **state)
 static void assert_unprotected_at(enum finding_level level, const char *cause, const char *remedy)
 {
     assert_int_equal(finding_level_for(cause), level);
-    const struct finding *last = &findings.list[findings.count - 1];
+    const struct check_finding *last = &findings.list[findings.count - 1];
 
     assert_non_null(strstr(last->remedy, remedy));
     assert_non_null(strstr(last->remedy, "galera-lease hold"));

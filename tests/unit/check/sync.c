@@ -23,14 +23,14 @@ static int reset(void **state)
 
 static void gather_findings(void)
 {
-    static struct findings all;
+    struct findings all = {};
 
-    memset(&all, 0, sizeof all);
-    memset(&findings, 0, sizeof findings);
+    findings_deinit(&findings);
     check_all(&facts, &all);
-    for (const struct finding *f = all.list; f < all.list + all.count; f++)
-        if (strcmp(f->topic, "sync") == 0)
-            findings_add(&findings, f->level, f->topic, f->where, f->remedy, "%s", f->text)->kind = f->kind;
+    FINDINGS_FOREACH(f, &all)
+    if (strcmp(f->topic, "sync") == 0)
+        findings_add(&findings, f->level, f->topic, f->where, f->remedy, "%s", f->text)->code = f->code;
+    findings_deinit(&all);
 }
 
 static void assert_only_finding(enum finding_level level, const char *text)
@@ -56,7 +56,7 @@ static void test_old_snapshot_is_healthy_and_torn_one_is_a_notice(void **state)
     assert_only_finding(FINDING_OK, "snapshot 7, stored 90d ago: 2 file(s), 5 B");
     files->torn = true;
     assert_only_finding(FINDING_WARN_EXIT_0, "snapshot is torn");
-    assert_string_equal(finding_code(&findings.list[0]), "files-torn");
+    assert_string_equal(findings.list[0].code, "files-torn");
 }
 
 static void test_only_a_late_push_of_the_holder_or_owner_is_a_warning(void **state)

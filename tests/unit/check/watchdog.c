@@ -109,7 +109,7 @@ static void test_softdog_is_advised_when_no_times_fit(void **state)
 
 static void assert_finding(enum finding_level level, const char *text, const char *remedy)
 {
-    memset(&findings, 0, sizeof findings);
+    findings_deinit(&findings);
     check_watchdog(&facts, &findings);
     assert_int_equal(findings.count, 1);
     assert_int_equal(findings.list[0].level, level);
