@@ -5,7 +5,8 @@ build_version = vcs_tag(command: [meson.project_source_root() / 'packaging/versi
 libutil = static_library('util',
   'address.c', 'advice.c', 'clocks.c', 'executable.c', 'format.c', 'fsio.c', 'heap.c', 'histogram.c',
   'line_matcher.c', 'log.c', 'parse.c', 'problem.c', 'service.c', 'spelling.c', 'strbuf.c', 'subprocess.c',
-  'shell_token.c', 'thread.c', 'unreadable.c', 'utf8.c', 'wait.c', 'wordlist.c', build_version,
+  'shell_token.c', 'thread.c', 'unreadable.c', 'utf8.c', 'wait.c', 'wordlist.c', 'write_probe.c',
+  build_version,
   include_directories: inc_sidecar)
 util_dep = declare_dependency(link_with: libutil, include_directories: inc_sidecar, dependencies: dep_threads)
 

@@ -105,6 +105,20 @@ def test_crashing_guardian_does_not_flood_the_log(sidecar_files, text, expected)
 
 
 @needs_root
+def test_state_dir_is_full_only_if_no_state_fits(sidecar_files, small_run_dir):
+    """The sidecar tries a write, too. A few free blocks are enough for it."""
+    config, directory = sidecar_files[0], small_run_dir / "state"
+    config.write_text(config.read_text().replace(str(config.parent / "state"), str(directory)))
+    directory.mkdir()
+    for free_kb in 16, 0:
+        with open(directory / "filler", "ab") as filler:
+            filler.write(bytes(shutil.disk_usage(directory).free - free_kb * 1024))
+        checked = run("check", "--json", "--config", str(config))[1]
+        assert ("state_dir is full" in checked) == (free_kb == 0), checked
+    assert os.listdir(directory) == ["filler"]
+
+
+@needs_root
 def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
     """Another program can fill run_dir. Log, status and check report that, and do not advise restarting a
     sidecar that may be the leader."""

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Collects the facts and changes nothing: no statement writes, no hook but `check` runs, and systemd is only
- * queried.
+ * queried. Only in a nearly full state_dir does a test file come and go.
  *
  * Thread: the caller's. collect_nodes() starts one thread per endpoint and joins them before it
  * returns.

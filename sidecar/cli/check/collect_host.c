@@ -19,6 +19,7 @@
 #include "util/parse.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
+#include "util/write_probe.h"
 
 static void read_status(struct check_facts *facts)
 {
@@ -91,14 +92,24 @@ static void probe_executables(struct check_facts *facts)
     h->launcher_executable = fsio_exists(path) && access(path, X_OK) == 0;
 }
 
-/* The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. */
+/*
+ * The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. This
+ * is the sidecar's own test. A user who may not write there sees only whether nothing at all is free.
+ */
 static void probe_state_dir(struct check_facts *facts)
 {
+    const char *directory = facts->config->state_dir;
     struct statvfs v;
 
-    facts->host.state_dir_full = status_file_disk_full(facts->config->state_dir);
-    facts->host.state_dir_read_only =
-        statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
+    if (statvfs(directory, &v) < 0) {
+        unreadable_note(directory, errno);
+        return;
+    }
+    facts->host.state_dir_read_only = (v.f_flag & ST_RDONLY) != 0;
+    if (access(directory, W_OK) < 0)
+        facts->host.state_dir_full = (v.f_blocks > 0 && v.f_bfree == 0) || (v.f_files > 0 && v.f_ffree == 0);
+    else if (!write_probe_is_needless(directory))
+        facts->host.state_dir_full = write_probe_means_full(write_probe(directory, "probe-of-check"));
 }
 
 /*

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "controller/command.h"
@@ -14,38 +13,21 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/run_dir.h"
+#include "util/write_probe.h"
 
-#define AMPLE_FREE_BYTES  (UINT64_C(1) << 20)
-#define AMPLE_FREE_INODES 16
-#define SHELL_SAFE_CHARS  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+#define SHELL_SAFE_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
 /* ---------------------------------------------------------------- directories */
 
-/* Checks only the permissions and the free space. It writes nothing, so an idle disk stays idle. */
-static bool seems_writable(const char *directory)
-{
-    struct statvfs v;
+static_assert(STATE_TEXT_MAX <= WRITE_PROBE_SIZE, "the state fits where the probe does");
 
-    return statvfs(directory, &v) == 0 && access(directory, W_OK) == 0 &&
-           (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_FREE_BYTES) &&
-           (v.f_files == 0 || v.f_favail >= AMPLE_FREE_INODES);
-}
-
-/*
- * Writes a test file, because statvfs() cannot prove that a disk is full: root has reserved blocks, and some
- * file systems only estimate their free space.
- */
 static bool test_write_fails(const char *option, const char *directory, struct problem *ret)
 {
-    static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
-    const char *path = FSIO_PATH(directory, "probe");
-    int r = fsio_replace(path, text, sizeof text, 0600, true);
+    int r = write_probe(directory, "probe");
 
-    unlink(path);
-    switch (-r) {
-    case ENOSPC:
-    case EDQUOT:
+    if (write_probe_means_full(r))
         return problem_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
+    switch (-r) {
     case EROFS:
         return problem_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
                            option, directory);
@@ -60,12 +42,12 @@ static bool test_write_fails(const char *option, const char *directory, struct p
 }
 
 /*
- * A start needs state_dir to save its epoch (R8). seems_writable() cannot see a quota or a broken disk. So
+ * A start needs state_dir to save its epoch (R8). Only a write shows a quota or a broken disk. So
  * after a failed save, this repeats the test write until one succeeds.
  */
 static bool state_dir_broken(struct start_check *s, const struct config *c, struct problem *ret)
 {
-    if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
+    if (!atomic_exchange(&s->save_failed, false) && write_probe_is_needless(c->state_dir))
         return false;
     if (!test_write_fails("state_dir", c->state_dir, ret))
         return false;
@@ -75,7 +57,7 @@ static bool state_dir_broken(struct start_check *s, const struct config *c, stru
 
 static bool run_dir_broken(const struct config *c, struct problem *ret)
 {
-    return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
+    return !write_probe_is_needless(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
 
 /*
