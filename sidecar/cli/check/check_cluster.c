@@ -20,9 +20,6 @@ static bool same_cluster_uuid(const struct node_facts *a, const struct node_fact
                                facts_node_value(b, "wsrep_cluster_state_uuid"));
 }
 
-/* Both views must be steady together for this long: nodes learn of a change at different times. */
-#define STEADY_OVERLAP_MIN_NS (LEASE_NS_PER_S / 4)
-
 static bool both_steady(const struct component_view *v, const struct component_view *w)
 {
     return v->steady && w->steady &&

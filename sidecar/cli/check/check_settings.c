@@ -217,7 +217,7 @@ static void check_clock_offset(const struct node_facts *n, int64_t offset_us, in
             (double)llabs(offset_us) / 1e3, (double)error_us / 1e3);
 }
 
-/* Uses two readings, 0.6 s apart. Reports a wrong rate only if it is certain. */
+/* Uses two readings. Reports a wrong rate only if it is certain. */
 static void check_clock_rate(const struct node_facts *n, struct findings *f)
 {
     const struct clock_sample *a = &n->samples[0], *b = &n->samples[1];

@@ -18,12 +18,15 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wait.h"
 
-/* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
-#define CLOCK_SAMPLE_GAP_NS (600 * LEASE_NS_PER_MS)
+/* Between two readings of a clock. After that many round trips, its rate is known to 0.35 %. */
+#define CLOCK_GAP_ROUND_TRIPS 600
+#define READINGS_GAP_MAX_NS   (600 * LEASE_NS_PER_MS)
+#define OTHERS_POLL_NS        (10 * LEASE_NS_PER_MS)
 
 /* Serialises the test writes to one server. In parallel, two could pass database/link/admission.h and then
  * hang. */
@@ -32,7 +35,14 @@ struct server_mutex {
     pthread_mutex_t lock;
 };
 
+/* Shared by the probes, so that their views overlap. */
+struct first_views {
+    _Atomic size_t missing; /* probes that have neither read one nor failed */
+    _Atomic uint64_t latest_ns;
+};
+
 struct node_probe {
+    struct first_views *first_views;
     struct server_mutex *mutexes; /* shared; as many as there are endpoints */
     const struct collect_login *login;
     struct node_facts *node;
@@ -314,32 +324,49 @@ static void probe_catalog(void *userdata)
     read_catalog(db, p->login->config->name, n);
 }
 
+/* The second readings wait until the clock's rate shows, and the views of all nodes overlap. */
+static void await_second_readings(const struct node_probe *p)
+{
+    const struct clock_sample *s = &p->node->samples[0];
+    const struct wait wait = wait_for(min_u64(p->login->limit_ns / 4, READINGS_GAP_MAX_NS), OTHERS_POLL_NS);
+
+    while (p->first_views->missing > 0)
+        if (!wait_again(&wait))
+            return;
+    uint64_t needed_ns = max_u64(p->first_views->latest_ns + STEADY_OVERLAP_MIN_NS + OTHERS_POLL_NS,
+                                 s->after_ns + CLOCK_GAP_ROUND_TRIPS * (s->after_ns - s->before_ns));
+
+    wait_pause(clocks_until_ns(min_u64(needed_ns, wait.until_ns)));
+}
+
 static void probe_node(void *userdata)
 {
     struct node_probe *p = userdata;
     struct node_facts *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    uint64_t pause_ns =
-        p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
     struct blocking_error error = {};
     int r = open_node(p->login, n, false, &db, &error);
 
     n->error = error.error;
     snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
-    if (r != BLOCKING_OK)
+    if (r != BLOCKING_OK) {
+        p->first_views->missing--;
         return;
+    }
     n->reached = true;
     n->server = *blocking_facts(db);
     query_clock(db, n);
     struct component_view first = query_view(db);
 
+    p->first_views->latest_ns = clocks_boot_ns();
+    p->first_views->missing--;
     query_values(db, n, NODE_SETTINGS_SQL);
     query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
     if (blocking_dialect(db)->has_wsrep)
         query_provider_options(db, n);
-    wait_pause(pause_ns);
+    await_second_readings(p);
     if (n->sample_count == 1)
         query_clock(db, n);
     struct component_view second = query_view(db);
@@ -373,13 +400,15 @@ static void probe_all(const struct collect_login *l, struct check_facts *facts, 
 {
     struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
     struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
+    struct first_views first_views = {.missing = l->config->endpoint_count};
 
     for (size_t i = 0; i < CONFIG_ENDPOINTS_MAX; i++)
         mutexes[i] = (struct server_mutex){.lock = PTHREAD_MUTEX_INITIALIZER};
     facts->node_count = l->config->endpoint_count;
     for (size_t i = 0; i < facts->node_count; i++) {
         facts->nodes[i].endpoint = l->config->endpoints[i];
-        node_probe[i] = (struct node_probe){.mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
+        node_probe[i] = (struct node_probe){
+            .first_views = &first_views, .mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
         node_probe[i].thread_started =
             thread_start(&node_probe[i].thread, probe, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
         if (!node_probe[i].thread_started)

@@ -68,6 +68,9 @@ struct component_view {
     uint64_t from_ns, to_ns; /* clocks_boot_ns() */
 };
 
+/* Two views must be steady together for this long: nodes learn of a change at different times. */
+#define STEADY_OVERLAP_MIN_NS (LEASE_NS_PER_S / 4)
+
 /* A read that has failed. */
 struct read_failure {
     unsigned error;
