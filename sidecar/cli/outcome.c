@@ -109,6 +109,9 @@ int start_print_failure(const struct rows_member *m)
 bool start_has_settled(const struct config *c, const struct rows_member *members, size_t count,
                        const char *leader, uint64_t *since_ns)
 {
+    /* Such a check would only say that the program exists, and the sidecar notices its end without one. */
+    bool needs_no_check =
+        config_driver(c)->passes_check_at_once && !config_has_own_check(c) && !c->health_url[0];
     bool is_checked = false;
 
     *since_ns = *since_ns ?: clocks_boot_ns();
@@ -116,7 +119,9 @@ bool start_has_settled(const struct config *c, const struct rows_member *members
 
     for (const struct rows_member *m = members; m < members + count; m++)
         if (strcmp(m->member.name, leader) == 0)
-            is_checked = rows_member_has_role(m, "leader") && !member_status_unproven(m);
+            is_checked = rows_member_has_role(m, "leader") &&
+                         (!member_status_unproven(m) ||
+                          (needs_no_check && rows_member_reason(m) == ROWS_REASON_UNPROVEN));
     return watched_ns >= SETTLE_MAX_NS ||
            (is_checked && (!config_driver(c)->passes_check_at_once || watched_ns >= SETTLE_MIN_NS));
 }

@@ -134,7 +134,7 @@ def test_switchover_ends_with_a_failed_start(group):
 
 @pytest.mark.parametrize("verb", ["restart", "step-down", "start"])
 def test_verb_ends_when_the_command_ends_at_once(group, verb):
-    member = group.add(1)
+    member = group.add(1, check_interval="5s")  # no check comes while the verb watches
     program = use_controller_command(member)
     group.init()
     start_leader(member)
