@@ -84,7 +84,7 @@ const char *refusals_cannot_claim(const struct context *ctx, const struct rows_r
     const char *error = condition_claim_error(failure);
 
     utf8_copy(ret, REFUSAL_SIZE,
-              FORMAT(2 * REFUSAL_SIZE,
+              FORMAT(sizeof text + REFUSAL_SIZE,
                      "refused: nothing was stopped, because %s " OUTCOME_UNREHEARSED_TEXT "%s%s", member,
                      error[0] ? ": " : "", error));
     return ret;
