@@ -27,5 +27,10 @@ void heap_append_item(char **text, const char *item);
 #define HEAP_ADD(list, count) ((list) = heap_grow(list, count, sizeof *(list)), &(list)[(count)++])
 [[gnu::returns_nonnull]] void *heap_grow(void *list, size_t count, size_t item_size);
 
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @item
+#define HEAP_FOREACH(item, list, count)                                                                      \
+    for (const typeof(*(list)) *item = (list); (item) && (item) < (list) + (count); (item)++)
+// NOLINTEND(bugprone-macro-parentheses)
+
 /* Frees @count texts, and their array. */
 void heap_free_texts(char **texts, size_t count);

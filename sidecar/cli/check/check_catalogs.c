@@ -166,11 +166,11 @@ void check_catalogs(const struct check_facts *facts, bool merge, struct findings
         if (facts->nodes[i].catalog.read)
             check_catalog(facts, &facts->nodes[i], &by_node[i]);
     for (size_t i = 0; i < facts->node_count; i++) {
-        FINDINGS_FOREACH(one, &by_node[i])
-        if (!merge || !all_nodes_have(facts, by_node, one))
-            add_for_node(facts, &facts->nodes[i], one, f);
-        else if (!has_finding(f, one))
-            findings_add(f, one->level, one->topic, NULL, one->remedy, "%s", one->text);
+        FINDINGS_FOREACH (one, &by_node[i])
+            if (!merge || !all_nodes_have(facts, by_node, one))
+                add_for_node(facts, &facts->nodes[i], one, f);
+            else if (!has_finding(f, one))
+                findings_add(f, one->level, one->topic, NULL, one->remedy, "%s", one->text);
         compare_with_first(facts, &facts->nodes[i], f);
     }
     for (size_t i = 0; i < facts->node_count; i++)

@@ -4,6 +4,7 @@
 #include "cli/check/check.h"
 #include "util/advice.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
 
@@ -110,14 +111,12 @@ static void check_shape(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
 
-    for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
-        if (p->is_advice)
-            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "it %s", p->reason);
-        else if (p->is_acceptable_risk && facts->config->controller_accept_risk)
-            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "accepted risk: it %s",
-                         p->reason);
-        else
-            findings_add(f, FINDING_FAIL, "unit", p->unit, p->remedy, "it %s", p->reason);
+    HEAP_FOREACH (p, h->shape.list, h->shape.count) {
+        bool refuses = shape_problem_refuses(p, facts->config->controller_accept_risk);
+
+        findings_add(f, refuses ? FINDING_FAIL : FINDING_WARN_EXIT_0, "unit", p->unit, p->problem.remedy,
+                     "%sit %s",
+                     refuses || p->problem.code == SHAPE_ADVICE ? "" : "accepted risk: ", p->problem.text);
     }
     if (h->stopped_requirement[0])
         findings_add(
@@ -184,7 +183,7 @@ void check_units(const struct check_facts *facts, struct findings *f)
         if (!needs_gate(facts) || !u->unloaded) /* systemd shows no drop-in for an unloaded unit */
             check_autostart(facts, u, f);
     }
-    for (const struct rival_unit *r = h->rivals.list; r < h->rivals.list + h->rivals.count; r++)
+    HEAP_FOREACH (r, h->rivals.list, h->rivals.count)
         findings_add(f, FINDING_WARN, "unit", r->name, r->problem.remedy, "%s", r->problem.text);
     if (needs_gate(facts) || h->units[0].gated)
         check_shape(facts, f);

@@ -210,6 +210,8 @@ void collect_database(const struct collect_login *l, struct check_facts *facts)
 
 void facts_deinit(struct check_facts *facts)
 {
+    shape_problems_deinit(&facts->host.shape);
+    rival_units_deinit(&facts->host.rivals);
     free(facts->database.members);
     free(facts->database.http_unreachable);
     facts->database.http_unreachable = NULL;

@@ -116,7 +116,7 @@ void collect_units(struct check_facts *facts)
     }
     collect_unit_facts(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
-    shape_check(&shape, &h->shape);
+    h->shape = shape_check(&shape);
     dependencies_find_stopped_required(&m, &set, c->run_dir, h->stopped_requirement);
 }
 
@@ -158,5 +158,5 @@ void collect_other_units(struct check_facts *facts)
             trackable_check(&set, u, &h->tracked[h->tracked_count++]);
     if (h->service_state[0])
         proxies_find(c, "", &h->proxies);
-    rival_units_find(c, &h->rivals);
+    h->rivals = rival_units_find(c);
 }

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "util/heap.h"
 #include "util/utf8.h"
 
 struct check_finding *findings_add(struct findings *f, enum finding_level level, const char *topic,
@@ -26,8 +25,7 @@ struct check_finding *findings_add(struct findings *f, enum finding_level level,
 
 void findings_deinit(struct findings *f)
 {
-    FINDINGS_FOREACH(one, f)
-    {
+    FINDINGS_FOREACH (one, f) {
         free(one->topic);
         free(one->where);
         free(one->text);
@@ -50,8 +48,8 @@ const struct check_finding *findings_first_worst(const struct findings *f)
 {
     enum finding_level worst = findings_worst_level(f);
 
-    FINDINGS_FOREACH(one, f)
-    if (worst != FINDING_OK && one->level == worst)
-        return one;
+    FINDINGS_FOREACH (one, f)
+        if (worst != FINDING_OK && one->level == worst)
+            return one;
     return NULL;
 }

@@ -1,6 +1,7 @@
 #pragma once
 /* The verdicts of `check`: those of the lease's report, and those that only `check` makes. */
 #include "report/findings.h"
+#include "util/heap.h"
 
 /* A struct finding with texts of any length, which its list owns. They are sanitised, and never NULL. */
 struct check_finding {
@@ -18,10 +19,7 @@ struct findings {
     size_t count, level_counts[FINDING_LEVELS];
 };
 
-// NOLINTBEGIN(bugprone-macro-parentheses): it declares @one
-#define FINDINGS_FOREACH(one, f)                                                                             \
-    for (const struct check_finding *one = (f)->list; (one) && (one) < (f)->list + (f)->count; (one)++)
-// NOLINTEND(bugprone-macro-parentheses)
+#define FINDINGS_FOREACH(one, f) HEAP_FOREACH (one, (f)->list, (f)->count)
 
 /* @where and @remedy may be NULL. The result is valid until the next one is added. */
 [[gnu::format(printf, 6, 7)]] struct check_finding *findings_add(struct findings *f, enum finding_level level,

@@ -97,11 +97,10 @@ bool hook_lint_search(const struct config *c, enum script_option hook, hook_lint
 /* Skips duplicates, because one script often serves as all hooks. */
 static void add_error(struct hook_lint *lint, const struct problem *problem)
 {
-    for (size_t i = 0; i < lint->error_count; i++)
-        if (strstr(lint->errors[i].text, problem->text))
+    HEAP_FOREACH (known, lint->errors.list, lint->errors.count)
+        if (strstr(known->text, problem->text))
             return;
-    if (lint->error_count < HOOK_LINT_MAX)
-        lint->errors[lint->error_count++] = *problem;
+    *HEAP_ADD(lint->errors.list, lint->errors.count) = *problem;
 }
 
 struct syntax_check {
@@ -326,27 +325,32 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
                        path ? path : check->hook, tool);
 }
 
-void hook_lint_run(const struct config *c, struct hook_lint *ret)
+struct hook_lint hook_lint_run(const struct config *c)
 {
     const struct hook_scripts commands = config_user_commands(c);
-    struct escape_check escape = {commands.is_command ? "controller_command" : "promote", &ret->escape,
-                                  c->controller_unit[0] != '\0', .starts = true};
     struct problem problem = {};
+    struct hook_lint lint = {.only_warns =
+                                 commands.is_command && !scripts_find_problem(&c->scripts, &problem)};
+    bool has_units = c->controller_unit[0] != '\0';
+    struct escape_check start = {commands.is_command ? "controller_command" : "promote", &lint.escape,
+                                 has_units, .starts = true};
+    struct escape_check fence = {"the fence", &lint.escape, has_units};
 
-    *ret =
-        (struct hook_lint){.only_warns = commands.is_command && !scripts_find_problem(&c->scripts, &problem)};
     if (scripts_find_problem(&commands, &problem))
-        add_error(ret, &problem);
+        add_error(&lint, &problem);
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
-        lint_hook(c, hook, ret);
-    find_unsafe(c, &ret->unsafe);
-    lint_exit_code(c->scripts.check_command, ret);
-    lint_pid_directory(&c->scripts, ret);
-    if (hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &escape))
-        return;
-    escape.hook = "the fence";
-    escape.starts = false;
-    hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &escape);
+        lint_hook(c, hook, &lint);
+    find_unsafe(c, &lint.unsafe);
+    lint_exit_code(c->scripts.check_command, &lint);
+    lint_pid_directory(&c->scripts, &lint);
+    if (!hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &start))
+        hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &fence);
+    return lint;
+}
+
+void hook_lint_deinit(struct hook_lint *lint)
+{
+    problems_deinit(&lint->errors);
 }
 
 /* ---------------------------------------------------------------- the hooks' own configuration files */
@@ -396,7 +400,7 @@ static void run_hook(struct hook_check *check, const char *path)
         problem_set(problem, "%s", check->last_line);
     else
         problem_set(problem, "%s has rejected its configuration, and printed no reason", path);
-    problem->code = (int)classify(check->last_line);
+    problem->code = classify(check->last_line);
 }
 
 /* A hook, or a directory of them. */

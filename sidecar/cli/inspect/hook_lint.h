@@ -3,17 +3,15 @@
  * (R32). */
 #include "config/config.h"
 
-#define HOOK_LINT_MAX 8
-
 struct hook_lint {
-    size_t error_count;
-    struct problem errors[HOOK_LINT_MAX]; /* a hook cannot work */
-    struct problem escape;                /* another daemon seems to run the controller */
-    struct problem unsafe; /* root runs a program that another user can change; no start is refused for it */
-    bool only_warns;       /* the errors are in controller_command: they refuse only a new lease */
+    struct problems errors; /* a hook cannot work */
+    struct problem escape;  /* another daemon seems to run the controller */
+    struct problem unsafe;  /* root runs a program that another user can change; no start is refused for it */
+    bool only_warns;        /* the errors are in controller_command: they refuse only a new lease */
 };
 
-void hook_lint_run(const struct config *config, struct hook_lint *ret);
+struct hook_lint hook_lint_run(const struct config *config);
+void hook_lint_deinit(struct hook_lint *lint);
 
 /* Calls @fn with the command, and with the text of each shell script of that hook, until it returns true. */
 typedef bool (*hook_lint_text_fn)(const char *text, const char *path, void *userdata); /* @path may be NULL */

@@ -10,6 +10,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
 #include "util/wordlist.h"
@@ -21,7 +22,7 @@ struct search {
     struct hook_scripts commands;
     struct identities known;
     struct manager manager;
-    struct rival_units *found;
+    struct rival_units found;
     int error;
 };
 
@@ -126,14 +127,13 @@ static void examine(const char *name, void *userdata)
     struct search *s = userdata;
     struct candidate program;
 
-    if (s->error < 0 || s->found->count == RIVAL_UNITS_MAX ||
-        unit_name_is_listed(s->config->controller_exclude, name) ||
+    if (s->error < 0 || unit_name_is_listed(s->config->controller_exclude, name) ||
         (s->error = unit_info_read(&s->manager, name, &u)) < 0)
         return;
     if ((!starts_at_boot(&u) && unit_info_inactive(&u)) || drop_in_is_loaded(&u) ||
         !runs_controller(s, &u, &program))
         return;
-    struct rival_unit *rival = &s->found->list[s->found->count++];
+    struct rival_unit *rival = HEAP_ADD(s->found.list, s->found.count);
 
     snprintf(rival->name, sizeof rival->name, "%s", name);
     problem_set(
@@ -143,16 +143,22 @@ static void examine(const char *name, void *userdata)
         unit_info_inactive(&u) ? "enabled" : "active", program.path, name);
 }
 
-void rival_units_find(const struct config *c, struct rival_units *ret)
+struct rival_units rival_units_find(const struct config *c)
 {
-    *ret = (struct rival_units){};
     if (!config_driver(c)->finds_copies || c->controller_untracked)
-        return;
+        return (struct rival_units){};
     struct search s = {c, config_user_commands(c), identity_load_known(c->run_dir, ""),
-                       .manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS, .found = ret};
+                       .manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS};
     int r = manager_list_services(&s.manager, examine, &s) ?: s.error;
 
     if (r < 0 && r != -EHOSTDOWN)
         unreadable_note("the units of systemd", -r);
     manager_close(&s.manager);
+    return s.found;
+}
+
+void rival_units_deinit(struct rival_units *rivals)
+{
+    free(rivals->list);
+    *rivals = (struct rival_units){};
 }

@@ -7,17 +7,16 @@
 #include "config/config.h"
 #include "controller/systemd/unit_name.h"
 
-#define RIVAL_UNITS_MAX 4
-
 struct rival_unit {
     char name[UNIT_NAME_SIZE];
     struct problem problem;
 };
 
 struct rival_units {
+    struct rival_unit *list;
     size_t count;
-    struct rival_unit list[RIVAL_UNITS_MAX];
 };
 
 /* Blocks. Notes a failure with util/unreadable.h. */
-void rival_units_find(const struct config *config, struct rival_units *ret);
+struct rival_units rival_units_find(const struct config *config);
+void rival_units_deinit(struct rival_units *rivals);

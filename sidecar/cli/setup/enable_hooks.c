@@ -23,6 +23,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -219,11 +220,12 @@ static int verify_mistakes(struct enable_hooks *h)
     const struct config *c = h->config;
     const struct hook_lint *lint = &h->lint;
 
-    hook_lint_run(c, &h->lint);
+    hook_lint_deinit(&h->lint);
+    h->lint = hook_lint_run(c);
     bool refuses = !h->service->running && !lint->only_warns && (uses_scripts(c) || c->scripts.run_as[0]);
 
-    if (lint->error_count > 0 && (refuses || (h->options->adopt && !h->service->running)))
-        return refuse(&lint->errors[0], "");
+    if (lint->errors.count > 0 && (refuses || (h->options->adopt && !h->service->running)))
+        return refuse(&lint->errors.list[0], "");
     if (!lint->escape.text[0])
         return CLI_OK;
     if (refuses && !c->controller_accept_risk && !c->controller_untracked)
@@ -234,14 +236,14 @@ static int verify_mistakes(struct enable_hooks *h)
 
 static const char *find_adoption_obstacle(const struct config *c)
 {
-    struct hook_lint lint;
 
     if (!config_has_own_check(c) || !config_has_own_fence(c))
         return "your own check and your own fence (--check and --fence)";
     if (uses_scripts(c) && strcmp(c->scripts.fence_command, c->scripts.demote_command) == 0)
         return "a fence that kills, but yours is the graceful stop";
-    hook_lint_run(c, &lint);
-    return lint.error_count > 0 ? "hooks without mistakes" : NULL;
+    _cleanup_(hook_lint_deinit) struct hook_lint lint = hook_lint_run(c);
+
+    return lint.errors.count > 0 ? "hooks without mistakes" : NULL;
 }
 
 int enable_hooks_verify_host(struct enable_hooks *h)
@@ -339,14 +341,14 @@ static int verify_new_lease(const struct enable_hooks *h, const struct member_ro
 {
     bool is_in_use = h->service->running || h->lease->held || h->lease->has_other_members ||
                      (members->count > 0 && fsio_exists(h->config->file));
-    const struct problem *first = h->lint.error_count > 0 ? &h->lint.errors[0] : &h->lint.unsafe;
+    const struct problem *first = h->lint.errors.count > 0 ? &h->lint.errors.list[0] : &h->lint.unsafe;
 
     if (!first->text[0])
         return CLI_OK;
     if (!is_in_use)
         return refuse(first, "");
-    for (size_t i = 0; i < h->lint.error_count; i++)
-        warn(&h->lint.errors[i]);
+    for (size_t i = 0; i < h->lint.errors.count; i++)
+        warn(&h->lint.errors.list[i]);
     if (h->lint.unsafe.text[0])
         warn(&h->lint.unsafe);
     return CLI_OK;
@@ -494,10 +496,9 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
 
 void enable_hooks_warn_about_rivals(const struct config *c)
 {
-    struct rival_units rivals;
+    _cleanup_(rival_units_deinit) struct rival_units rivals = rival_units_find(c);
 
-    rival_units_find(c, &rivals);
-    for (const struct rival_unit *r = rivals.list; r < rivals.list + rivals.count; r++)
+    HEAP_FOREACH (r, rivals.list, rivals.count)
         output_error("warning: %s: %s\n%s", r->name, r->problem.text, r->problem.remedy);
 }
 

@@ -90,8 +90,7 @@ static int print_repairs(const struct findings *f, const char *own_name)
 {
     int r = CLI_OK;
 
-    FINDINGS_FOREACH(one, f)
-    {
+    FINDINGS_FOREACH (one, f) {
         if (!needs_repair(one))
             continue;
         if (r == CLI_OK)

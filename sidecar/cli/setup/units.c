@@ -15,6 +15,7 @@
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/wordlist.h"
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
@@ -55,27 +56,26 @@ int units_read(const struct cli_options *o, const char *names, struct units *ret
     return update_names(ret, &m, r);
 }
 
-static void find_problems(struct shape *shape, const char *run_dir, struct shape_problems *ret)
+static struct shape_problems find_problems(struct shape *shape, const char *run_dir)
 {
     _cleanup_(manager_close) struct manager m = new_manager();
 
-    ret->count = 0;
     if (!shape->set->units[0].load_state[0]) /* a dry run without systemd */
-        return;
+        return (struct shape_problems){};
     inspect_shape(shape, &m, run_dir);
-    shape_check(shape, ret);
+    return shape_check(shape);
 }
 
 static void print_problem(const char *prefix, const struct shape_problem *p)
 {
-    output_error("%s%s %s", prefix, p->unit, p->reason);
+    output_error("%s%s %s", prefix, p->unit, p->problem.text);
     fputs(p->commands, stderr);
-    problem_print_remedy(stderr, "%s", p->remedy);
+    problem_print_remedy(stderr, "%s", p->problem.remedy);
 }
 
 static void warn_about_problems(const struct shape_problems *problems)
 {
-    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
+    HEAP_FOREACH (p, problems->list, problems->count)
         print_problem("warning: ", p);
 }
 
@@ -84,12 +84,12 @@ static int refuse_problems(const struct shape_problems *problems, bool accept_ri
 {
     bool refused = false, acceptable = true;
 
-    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
-        if (p->is_advice || (p->is_acceptable_risk && accept_risk))
+    HEAP_FOREACH (p, problems->list, problems->count) {
+        if (!shape_problem_refuses(p, accept_risk))
             continue;
         print_problem("", p);
         refused = true;
-        acceptable = acceptable && p->is_acceptable_risk && !p->is_mistake;
+        acceptable = acceptable && p->problem.code == SHAPE_RISK;
     }
     if (!refused)
         return CLI_OK;
@@ -105,7 +105,6 @@ int units_expand_and_verify(const struct cli_options *o, struct units *units)
     char named[UNIT_SET_NAMES_SIZE];
     struct shape shape = {
         .set = &units->set, .excluded = o->given->controller_exclude, .unit_arguments = named};
-    struct shape_problems problems;
 
     strcpy(named, units->names);
     int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->given->controller_exclude));
@@ -114,7 +113,9 @@ int units_expand_and_verify(const struct cli_options *o, struct units *units)
         return r;
     printf("the controller is: %s\n", units->names);
     fflush(stdout);
-    find_problems(&shape, "/run/galera-lease", &problems);
+    _cleanup_(shape_problems_deinit) struct shape_problems problems =
+        find_problems(&shape, "/run/galera-lease");
+
     r = refuse_problems(&problems, o->given->controller_accept_risk, "add --accept-risk");
     if (r == CLI_OK)
         warn_about_problems(&problems);
@@ -124,9 +125,7 @@ int units_expand_and_verify(const struct cli_options *o, struct units *units)
 int units_verify_configured(const struct config *c, struct units *units, bool quiet)
 {
     struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
-    struct shape_problems problems;
-
-    find_problems(&shape, c->run_dir, &problems);
+    _cleanup_(shape_problems_deinit) struct shape_problems problems = find_problems(&shape, c->run_dir);
     int r = refuse_problems(&problems, c->controller_accept_risk,
                             "set controller_accept_risk = true on every host");
 

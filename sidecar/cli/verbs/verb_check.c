@@ -124,10 +124,11 @@ static int print_json(const char *lease, const struct findings *f, int code)
     json_t *list = json_array();
     _cleanup_(freep) char *text = format_summary(f);
 
-    FINDINGS_FOREACH(one, f)
-    json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level", json_level(one->level),
-                                          "topic", one->topic, "where", one->where, "text", one->text, "fix",
-                                          one->remedy, "code", one->code));
+    FINDINGS_FOREACH (one, f)
+        json_array_append_new(list,
+                              json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level", json_level(one->level),
+                                        "topic", one->topic, "where", one->where, "text", one->text, "fix",
+                                        one->remedy, "code", one->code));
     return output_json(stdout,
                        json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
                                  "exit", code, "summary", text, "findings", list));
@@ -173,9 +174,7 @@ static void check_hook_configs(const struct config *c, struct findings *f)
 {
     _cleanup_(problems_deinit) struct problems found = hook_lint_test_configs(c);
 
-    for (size_t i = 0; i < found.count; i++) {
-        const struct problem *p = &found.list[i];
-
+    HEAP_FOREACH (p, found.list, found.count) {
         if (p->code == HOOK_CONFIG_FORBIDDEN && geteuid() != 0)
             findings_add(f, FINDING_SKIP, "hooks", NULL, NULL, "%s: run check as the sidecar's user",
                          p->text);
@@ -198,12 +197,11 @@ static void check_hook_configs(const struct config *c, struct findings *f)
  */
 static void lint_hooks(const struct config *c, struct findings *f)
 {
-    struct hook_lint lint;
+    _cleanup_(hook_lint_deinit) struct hook_lint lint = hook_lint_run(c);
 
-    hook_lint_run(c, &lint);
-    for (size_t i = 0; i < lint.error_count; i++)
+    HEAP_FOREACH (p, lint.errors.list, lint.errors.count)
         findings_add(f, c->is_shipped[SCRIPT_PROMOTE] && !lint.only_warns ? FINDING_FAIL : FINDING_WARN,
-                     "hooks", NULL, lint.errors[i].remedy, "%s", lint.errors[i].text);
+                     "hooks", NULL, p->remedy, "%s", p->text);
     if (lint.unsafe.text[0])
         findings_add(f, FINDING_FAIL, "hooks", NULL, lint.unsafe.remedy, "%s", lint.unsafe.text);
     if (lint.escape.text[0])

@@ -697,6 +697,7 @@ static int enable(struct session *s, json_t *lines)
     if (r == CLI_OK && !given->reload && (r = plan_and_run(&e, lines)) != CLI_OK)
         warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
     free(e.edit.text);
+    hook_lint_deinit(&e.hooks.lint);
     enable_sync_deinit(&e.sync);
     session_end(&e.admin);
     units_deinit(&e.requested_units);

@@ -16,6 +16,7 @@
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/unreadable.h"
 
 /* Warns about settings that are allowed but risky. */
@@ -56,21 +57,20 @@ static void test_hook_configs(const struct config *c, struct config_errors *erro
 {
     _cleanup_(problems_deinit) struct problems found = hook_lint_test_configs(c);
 
-    for (size_t i = 0; i < found.count; i++)
-        if (found.list[i].code == HOOK_CONFIG_MISSING)
-            config_errors_add(errors, CONFIG_WARNING, "warning: %s", found.list[i].text);
+    HEAP_FOREACH (p, found.list, found.count)
+        if (p->code == HOOK_CONFIG_MISSING)
+            config_errors_add(errors, CONFIG_WARNING, "warning: %s", p->text);
         else
-            config_errors_add(errors, CONFIG_NONFATAL, "%s", found.list[i].text);
+            config_errors_add(errors, CONFIG_NONFATAL, "%s", p->text);
 }
 
 static void lint_hooks(const struct config *c, struct config_errors *errors)
 {
-    struct hook_lint lint;
+    _cleanup_(hook_lint_deinit) struct hook_lint lint = hook_lint_run(c);
 
-    hook_lint_run(c, &lint);
-    for (size_t i = 0; i < lint.error_count; i++)
+    HEAP_FOREACH (p, lint.errors.list, lint.errors.count)
         config_errors_add(errors, lint.only_warns ? CONFIG_WARNING : CONFIG_NONFATAL, "%s: %s%s: %s", c->file,
-                          lint.only_warns ? "warning: " : "", lint.errors[i].text, lint.errors[i].remedy);
+                          lint.only_warns ? "warning: " : "", p->text, p->remedy);
     if (lint.unsafe.text[0])
         config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.unsafe.text,
                           lint.unsafe.remedy);

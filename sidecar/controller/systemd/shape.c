@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "controller/systemd/drop_in.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/problem.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
@@ -18,12 +18,6 @@
 #define SIDECAR_UNITS "galera-lease@* -.slice system.slice user.slice system-galera?x2dlease.slice"
 #define SYSTEM_TARGETS                                                                                       \
     "network*.target nss-*.target time-*.target *-fs.target sysinit.target basic.target multi-user.target"
-
-/*
- * --accept-risk overrides both a RISK and a MISTAKE. We suggest it only for a RISK: with a MISTAKE, the lease
- * would still not control the work.
- */
-enum severity { REFUSED, MISTAKE, RISK, ADVICE };
 
 enum { SHOW_PRE = 1, SHOW_START = 2, SHOW_POST = 4, SHOW_STOP = 8 };
 
@@ -50,21 +44,21 @@ static const char *skip_repeated_program(const char *command)
     return repeats ? command + strcspn(command, " ") + 1 : command;
 }
 
-static void quote_setting(const char *setting, const char *commands, char ret[SHAPE_TEXT_SIZE])
+static void quote_setting(const char *setting, const char *commands, char ret[SHAPE_COMMANDS_SIZE])
 {
     while (*commands) {
         size_t length = strcspn(commands, "\n");
-        char line[2 * SHAPE_TEXT_SIZE];
+        char line[2 * SHAPE_COMMANDS_SIZE];
 
         snprintf(line, sizeof line, "%.*s", (int)length, commands);
         utf8_sanitise(line);
-        strbuf_append_or_cut(ret, SHAPE_TEXT_SIZE, PROBLEM_INDENT "%s=%s\n", setting,
+        strbuf_append_or_cut(ret, SHAPE_COMMANDS_SIZE, PROBLEM_INDENT "%s=%s\n", setting,
                              skip_repeated_program(line));
         commands += length + (commands[length] == '\n');
     }
 }
 
-static void quote_commands(const struct unit_info *u, unsigned shown, char ret[SHAPE_TEXT_SIZE])
+static void quote_commands(const struct unit_info *u, unsigned shown, char ret[SHAPE_COMMANDS_SIZE])
 {
     static const char cut[] = " ... (the unit file has the rest)\n";
 
@@ -73,35 +67,21 @@ static void quote_commands(const struct unit_info *u, unsigned shown, char ret[S
     quote_setting("ExecStart", shown & SHOW_START ? u->exec_start : "", ret);
     quote_setting("ExecStartPost", shown & SHOW_POST ? u->exec_start_post : "", ret);
     quote_setting("ExecStop", shown & SHOW_STOP ? u->exec_stop : "", ret);
-    if (strlen(ret) == SHAPE_TEXT_SIZE - 1)
-        memcpy(ret + utf8_fit_length(ret, SHAPE_TEXT_SIZE - sizeof cut), cut, sizeof cut);
+    if (strlen(ret) == SHAPE_COMMANDS_SIZE - 1)
+        memcpy(ret + utf8_fit_length(ret, SHAPE_COMMANDS_SIZE - sizeof cut), cut, sizeof cut);
 }
 
-/* @format has two lines: the reason and the remedy. */
-[[gnu::format(printf, 3, 4)]] static void add_problem(const struct unit_check *m, enum severity severity,
-                                                      const char *format, ...)
+[[gnu::format(printf, 3, 4)]] static void add_problem(const struct unit_check *m,
+                                                      enum shape_severity severity, const char *message, ...)
 {
-    char text[2 * SHAPE_TEXT_SIZE];
+    struct shape_problem *p = HEAP_ADD(m->problems->list, m->problems->count);
     va_list args;
 
-    if (m->problems->count < SHAPE_PROBLEMS_MAX)
-        m->problems->count++;
-    else if (severity == ADVICE ||
-             (severity != REFUSED && !m->problems->list[SHAPE_PROBLEMS_MAX - 1].is_advice))
-        return;
-    struct shape_problem *p = &m->problems->list[m->problems->count - 1];
-
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    va_start(args, message);
+    problem_vset(&p->problem, message, args);
     va_end(args);
-    size_t length = strcspn(text, "\n");
-
-    p->is_acceptable_risk = severity == RISK || severity == MISTAKE;
-    p->is_mistake = severity == MISTAKE;
-    p->is_advice = severity == ADVICE;
+    p->problem.code = severity;
     snprintf(p->unit, sizeof p->unit, "%s", m->unit->id);
-    snprintf(p->reason, sizeof p->reason, "%.*s", (int)length, text);
-    snprintf(p->remedy, sizeof p->remedy, "%s", text[length] ? text + length + 1 : "");
     quote_commands(m->unit, m->shown, p->commands);
 }
 
@@ -129,20 +109,20 @@ static void report_unloaded(const struct unit_check *m)
     const struct unit_info *u = m->unit;
 
     if (strcmp(u->load_state, "masked") == 0)
-        add_problem(m, MISTAKE, "is masked, so it cannot start\nsystemctl unmask %s", u->id);
+        add_problem(m, SHAPE_MISTAKE, "is masked, so it cannot start\nsystemctl unmask %s", u->id);
     else if (strcmp(u->load_state, "not-found") != 0)
-        add_problem(m, MISTAKE,
+        add_problem(m, SHAPE_MISTAKE,
                     "cannot be loaded: systemd says %s\n"
                     "correct its unit file. This shows the error: systemd-analyze verify %s",
                     u->load_state, u->id);
     else if (m->facts->similar_unit[0])
-        add_problem(m, MISTAKE,
+        add_problem(m, SHAPE_MISTAKE,
                     "is not installed here. Did you mean %s?\n"
                     "correct the name, or install that unit",
                     m->facts->similar_unit);
     else
         add_problem(
-            m, MISTAKE,
+            m, SHAPE_MISTAKE,
             "is not installed here\n"
             "correct the name, or install that unit. This lists the names: systemctl list-unit-files");
 }
@@ -155,12 +135,12 @@ static bool check_unit_is_eligible(const struct unit_check *m)
     if (any_matches(DATABASE_UNITS " " SIDECAR_UNITS, u->names) ||
         any_matches(DATABASE_UNITS " " SIDECAR_UNITS, u->required_by) || m->facts->holds_database)
         add_problem(
-            m, REFUSED,
+            m, SHAPE_REFUSED,
             "cannot stop without the database or the sidecar, and these must run on every host\n"
             "name only the controller's own units, and remove each PartOf=, BindsTo= or Requires= that "
             "ties the database or the sidecar to them");
     else if (!unit_name_has_type(u->id, "service socket timer target path slice") || u->transient)
-        add_problem(m, REFUSED,
+        add_problem(m, SHAPE_REFUSED,
                     "is not a service, socket, timer, target or slice with a unit file\n"
                     "name the service that does the work, and leave this unit out %s; or write hooks",
                     how_to_exclude(m));
@@ -201,7 +181,7 @@ static void check_related_units(const struct unit_check *m)
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
 
             if (other && m->role != UNIT_JOB && unit_set_trigger_of(m->shape->set, other, "timer"))
-                add_problem(m, RISK,
+                add_problem(m, SHAPE_RISK,
                             "starts the timer's job %s at once, so the job runs again on each new leader\n"
                             "remove %s from Wants= and Requires= of %s",
                             name.word, name.word, u->id);
@@ -212,8 +192,8 @@ static void check_related_units(const struct unit_check *m)
                 wordlist_add(missing, sizeof missing, name.word);
         }
     if (missing[0])
-        add_problem(m, REFUSED,
-                    "works with units that the lease would not control: %.500s\n"
+        add_problem(m, SHAPE_REFUSED,
+                    "works with units that the lease would not control: %.440s\n"
                     "add each one that does the controller's work %s, and name the others %s",
                     missing, how_to_add(m), how_to_exclude(m));
 }
@@ -232,7 +212,7 @@ static void check_conflicts(const struct unit_check *m)
         const struct unit_info *other = unit_set_find(set, name.word);
 
         if (other && is_started_at_once(set, m->unit) && is_started_at_once(set, other))
-            add_problem(m, REFUSED,
+            add_problem(m, SHAPE_REFUSED,
                         "cannot run beside %s (Conflicts=), so the controller would never start\n"
                         "if %s does not do the controller's work, leave it out %s",
                         other->id, other->id, how_to_exclude(m));
@@ -256,14 +236,14 @@ static void check_job(const struct unit_check *m)
         started = started || wordlist_has(other->wants, u->id) || wordlist_has(other->requires_, u->id);
     if (timer && strcmp(u->type, "oneshot") != 0 &&
         (strcmp(u->restart, "always") == 0 || !timer_repeats(timer)))
-        add_problem(m, RISK,
+        add_problem(m, SHAPE_RISK,
                     "looks like a daemon that a timer only delays, and its death would not be seen\n"
                     "name the service, and leave out %s %s",
                     timer->id, how_to_exclude(m));
     else if (timer && named && unit_name_is_listed(named, u->id) && !unit_name_is_listed(named, timer->id))
-        add_problem(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
+        add_problem(m, SHAPE_REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
     else if (!started)
-        add_problem(m, REFUSED,
+        add_problem(m, SHAPE_REFUSED,
                     "exits after each run (Type=oneshot), and no unit of the controller starts it\n"
                     "add its timer, such as %.*s.timer, %s",
                     (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
@@ -273,7 +253,7 @@ static void check_job(const struct unit_check *m)
  * For a unit whose real work is done by cron. munin's unit, for example, only makes directories. A lease on
  * it would leave the cron jobs running on every host.
  */
-static void report_cron_jobs(const struct unit_check *m, enum severity severity)
+static void report_cron_jobs(const struct unit_check *m, enum shape_severity severity)
 {
     add_problem(
         m, severity,
@@ -293,9 +273,9 @@ static void check_unit_without_process(const struct unit_check *m)
     if (!active && !m->shape->unit_arguments)
         return;
     if (m->facts->cron_file[0])
-        report_cron_jobs(m, active || oneshot ? MISTAKE : ADVICE);
+        report_cron_jobs(m, active || oneshot ? SHAPE_MISTAKE : SHAPE_ADVICE);
     else if (oneshot && u->exec_stop[0]) /* such as wg-quick@, whose work is done by the kernel */
-        add_problem(SHOWING(m, SHOW_START | SHOW_STOP), RISK,
+        add_problem(SHOWING(m, SHOW_START | SHOW_STOP), SHAPE_RISK,
                     "%s active without a process (RemainAfterExit=yes). Then only its ExecStop= ends the "
                     "work. If that fails or hangs, there is nothing to kill\n"
                     "if the unit only sets something up, such as a network interface, make sure that "
@@ -304,13 +284,13 @@ static void check_unit_without_process(const struct unit_check *m)
                     active ? "run that inside the unit"
                            : "start the unit first, so that the daemon can be seen");
     else if (active)
-        add_problem(SHOWING(m, SHOW_START | SHOW_STOP), u->exec_stop[0] ? RISK : MISTAKE,
+        add_problem(SHOWING(m, SHOW_START | SHOW_STOP), u->exec_stop[0] ? SHAPE_RISK : SHAPE_MISTAKE,
                     "is active without a process (RemainAfterExit=yes), so its stop cannot be enforced\n"
                     "if its daemon has died, restart the unit. If the daemon runs elsewhere, run it inside "
                     "the unit. If there is no daemon, give the unit an ExecStop= that undoes its start");
     else if (oneshot)
         add_problem(
-            SHOWING(m, SHOW_START), RISK,
+            SHOWING(m, SHOW_START), SHAPE_RISK,
             "may be active without a process (RemainAfterExit=yes); its stop cannot be enforced then\n"
             "start the unit first, so that its processes can be seen: systemctl start %s",
             u->id);
@@ -326,20 +306,20 @@ static void check_processes(const struct unit_check *m)
 
     if (m->facts->reuses_container_name)
         add_problem(
-            SHOWING(m, SHOW_START), ADVICE,
+            SHOWING(m, SHOW_START), SHAPE_ADVICE,
             "names its container. A fence kills podman before it frees that name, so the next start on "
             "this host can fail\n"
             "add --replace to podman run");
     if (m->facts->delegator)
         add_problem(
-            SHOWING(m, SHOW_START | SHOW_POST), RISK,
+            SHOWING(m, SHOW_START | SHOW_POST), SHAPE_RISK,
             "runs its work through %s, outside the unit's cgroup: killing the unit leaves the work running\n"
             "run the work in a slice of its own (docker run --cgroup-parent=NAME.slice, cgroup_parent: in a "
             "compose file, systemd-run --slice), without a restart policy. Add NAME.slice %s, and accept the "
             "remaining risk",
             m->facts->delegator, how_to_add(m));
     else if (m->facts->opens_session || u->pam_name[0] || m->facts->main_outside_cgroup)
-        add_problem(SHOWING(m, SHOW_START), RISK,
+        add_problem(SHOWING(m, SHOW_START), SHAPE_RISK,
                     "leaves its cgroup through a login session (su, runuser -l or PAMName=)\n"
                     "run the program directly, and set User= in the unit");
     else if (u->remain_after_exit && m->role != UNIT_GROUP && !m->facts->cgroup_populated)
@@ -352,13 +332,13 @@ static void check_gate(const struct unit_check *m)
     const struct shape_facts *f = m->facts;
 
     if (f->overridden_setting)
-        add_problem(m, strcmp(f->overridden_setting, "ConditionPathExists") == 0 ? REFUSED : RISK,
+        add_problem(m, strcmp(f->overridden_setting, "ConditionPathExists") == 0 ? SHAPE_REFUSED : SHAPE_RISK,
                     "has the drop-in %s, which overrides our %s=: the unit could start without the lease\n"
                     "save that file without this setting as /etc/systemd/system/%s.d/%s. Then: systemctl "
                     "daemon-reload",
                     f->overriding_path, f->overridden_setting, u->id, basename(f->overriding_path));
     else if (unit_name_has_type(u->id, "service") && drop_in_is_loaded(u) && !drop_in_has_credential(u))
-        add_problem(m, RISK,
+        add_problem(m, SHAPE_RISK,
                     "has lost our LoadCredential=: a pending start could survive a fence\n"
                     "use systemd 247 or later, and find the setting: systemctl cat %s",
                     u->id);
@@ -373,6 +353,8 @@ static bool gates_later_lines(struct manager_version v)
     return v.major >= 254 || (v.major == 253 && v.minor >= 4) || (v.major == 252 && v.minor >= 10);
 }
 
+static const char start_post[] = "ExecStartPost=";
+
 /*
  * Finds a start command that this systemd runs without reading the gate. A fence may come between two
  * commands, and systemd would still run such a one. From version 256 on, a second ExecStart= reuses what the
@@ -386,7 +368,7 @@ static const char *find_ungated_command(const struct unit_info *u, struct manage
         return "a second ExecStartPre=";
     if (strchr(u->exec_start, '\n') && (!gates_later_lines(version) || version.major >= 256))
         return "a second ExecStart=";
-    return u->exec_start_post[0] ? "ExecStartPost=" : NULL;
+    return u->exec_start_post[0] ? start_post : NULL;
 }
 
 static void check_start_commands(const struct unit_check *m)
@@ -394,17 +376,17 @@ static void check_start_commands(const struct unit_check *m)
     const struct unit_info *u = m->unit;
     struct manager_version version = m->shape->systemd_version;
     const char *ungated = find_ungated_command(u, version);
-    bool only_post = ungated && strcmp(ungated, "ExecStartPost=") == 0;
+    bool only_post = ungated == start_post;
 
     if (version.major == 247 && u->mount_sandbox && (u->pre_program[0] || u->condition_program[0]))
         add_problem(
-            SHOWING(m, SHOW_PRE | SHOW_START), REFUSED,
+            SHOWING(m, SHOW_PRE | SHOW_START), SHAPE_REFUSED,
             "could not start with our LoadCredential=: systemd 247 fails on ExecStartPre= or ExecCondition= "
             "in a mount sandbox, such as PrivateTmp=\n"
             "move those commands into one ExecStart=, with sh -c 'FIRST && exec DAEMON'; or upgrade systemd");
     else if (ungated)
         add_problem(
-            SHOWING(m, only_post ? SHOW_POST : SHOW_PRE | SHOW_START | SHOW_POST), RISK,
+            SHOWING(m, only_post ? SHOW_POST : SHOW_PRE | SHOW_START | SHOW_POST), SHAPE_RISK,
             "has %s, which this systemd starts without reading the gate: it could run once after a fence\n"
             "%s. A command that only changes this host, such as mkdir, is harmless",
             ungated,
@@ -425,42 +407,55 @@ static void check_one_unit(const struct unit_check *m)
         check_start_commands(m);
     }
     if (m->role == UNIT_SLICE)
-        add_problem(m, RISK,
+        add_problem(m, SHAPE_RISK,
                     "has no gate: a container that its engine is just starting can appear after a fence\n"
                     "run the work directly in a service");
     else
         check_gate(m);
     if (m->unit->accept)
-        add_problem(m, RISK,
+        add_problem(m, SHAPE_RISK,
                     "starts a service for each connection (Accept=yes), and these are not stopped\n"
                     "use Accept=no with one service");
     if (unit_name_has_type(m->unit->id, "path"))
-        add_problem(m, RISK,
+        add_problem(m, SHAPE_RISK,
                     "watches this host's files, so each new leader may run the same job again\n"
                     "use a timer or a daemon");
 }
 
-void shape_check(const struct shape *s, struct shape_problems *ret)
+void shape_problems_deinit(struct shape_problems *problems)
 {
-    const struct unit_check first = {.unit = &s->set->units[0], .problems = ret};
+    free(problems->list);
+    *problems = (struct shape_problems){};
+}
+
+bool shape_problem_refuses(const struct shape_problem *p, bool accepts_risk)
+{
+    return p->problem.code == SHAPE_REFUSED || (p->problem.code != SHAPE_ADVICE && !accepts_risk);
+}
+
+struct shape_problems shape_check(const struct shape *s)
+{
+    struct shape_problems found = {};
+    const struct unit_check first = {.unit = &s->set->units[0], .problems = &found};
     bool has_work = false;
 
-    ret->count = 0;
     for (size_t i = 0; i < s->set->count; i++) {
         const struct unit_info *u = &s->set->units[i];
 
-        check_one_unit(&(struct unit_check){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
+        check_one_unit(&(struct unit_check){s, u, &s->facts[i], unit_set_role(s->set, u), &found});
         has_work = has_work || !unit_name_has_type(u->id, "target slice") || !unit_info_loaded(u);
     }
-    if (!has_work && (ret->count == 0 || ret->list[0].is_acceptable_risk))
-        add_problem(&first, REFUSED, "runs nothing by itself\nname the services that do the work, too");
+    if (!has_work && (found.count == 0 || found.list[0].problem.code == SHAPE_MISTAKE ||
+                      found.list[0].problem.code == SHAPE_RISK))
+        add_problem(&first, SHAPE_REFUSED, "runs nothing by itself\nname the services that do the work, too");
     if (s->no_cgroups)
-        add_problem(&first, REFUSED,
+        add_problem(&first, SHAPE_REFUSED,
                     "cannot be fenced: systemd does not use cgroup v2 here\n"
                     "boot with systemd.unified_cgroup_hierarchy=1, or use controller_command");
     if (s->run_dir_on_disk)
         add_problem(
-            &first, RISK,
+            &first, SHAPE_RISK,
             "could start without the lease after a power cut: run_dir, which holds its gate, is on a disk\n"
             "set run_dir to a directory in /run");
+    return found;
 }

@@ -1,9 +1,9 @@
 #pragma once
 /* Can we prove the stop of this set of units? `enable` and `check` apply the same rules. Pure. */
 #include "controller/systemd/unit_set.h"
+#include "util/problem.h"
 
-#define SHAPE_PROBLEMS_MAX 16
-#define SHAPE_TEXT_SIZE    700
+#define SHAPE_COMMANDS_SIZE 700
 
 /* What systemd's properties do not say about a unit (inspect.h). */
 struct shape_facts {
@@ -29,20 +29,25 @@ struct shape {
     struct shape_facts facts[UNIT_SET_MAX];
 };
 
+/*
+ * The code of a problem. --accept-risk overrides both a risk and a mistake. We suggest it only for a risk:
+ * with a mistake, the lease would still not control the work. Advice is no reason to refuse.
+ */
+enum shape_severity { SHAPE_REFUSED = 1, SHAPE_MISTAKE, SHAPE_RISK, SHAPE_ADVICE };
+
 struct shape_problem {
-    bool is_acceptable_risk; /* controller_accept_risk overrides it */
-    bool is_mistake;         /* it can be overridden, but the lease then does not control the work */
-    bool is_advice;          /* it is no reason to refuse */
     char unit[UNIT_NAME_SIZE];
-    char reason[SHAPE_TEXT_SIZE]; /* the rest of a sentence that begins with the unit's name */
-    char remedy[SHAPE_TEXT_SIZE];
-    char commands[SHAPE_TEXT_SIZE]; /* the unit's Exec lines for the user to review, indented; or empty */
+    struct problem problem; /* its text is the rest of a sentence that begins with the unit's name */
+    char commands[SHAPE_COMMANDS_SIZE]; /* the unit's Exec lines for the user to review, indented; or empty */
 };
 
-/* If there are too many, the last entry is replaced by any later problem that is not acceptable. */
 struct shape_problems {
+    struct shape_problem *list;
     size_t count;
-    struct shape_problem list[SHAPE_PROBLEMS_MAX];
 };
 
-void shape_check(const struct shape *shape, struct shape_problems *ret);
+struct shape_problems shape_check(const struct shape *shape);
+void shape_problems_deinit(struct shape_problems *problems);
+
+/* Does @problem keep its unit from being a controller? */
+bool shape_problem_refuses(const struct shape_problem *problem, bool accepts_risk);

@@ -18,10 +18,11 @@ static enum verdict verdict_with(const char *named, const char *excluded, const 
     inspect_shape(&shape, &expired, directory);
     manager_close(&expired);
     shape.systemd_version = systemd_version;
-    shape_check(&shape, &problems);
+    shape_problems_deinit(&problems);
+    problems = shape_check(&shape);
     for (size_t i = 0; i < problems.count; i++) {
-        assert_true(problems.list[i].remedy[0]);
-        if (!problems.list[i].is_acceptable_risk)
+        assert_true(problems.list[i].problem.remedy[0]);
+        if (problems.list[i].problem.code == SHAPE_REFUSED || problems.list[i].problem.code == SHAPE_ADVICE)
             return REFUSED;
     }
     return problems.count > 0 ? RISK : ACCEPTED;
@@ -58,7 +59,7 @@ static void test_units_that_conflict_are_refused(void **state)
     assert_int_equal(verdict(), ACCEPTED);
     whole->conflicts = "shutdown.target b.service";
     assert_int_equal(verdict(), REFUSED);
-    assert_non_null(strstr(problems.list[0].reason, "cannot run beside b.service"));
+    assert_non_null(strstr(problems.list[0].problem.text, "cannot run beside b.service"));
     part->type = "oneshot"; /* a job need not run beside the daemon */
     assert_int_equal(verdict(), ACCEPTED);
 }
@@ -117,7 +118,7 @@ static void test_incomplete_set_is_refused(void **state)
     for (size_t i = 0; i < sizeof relations / sizeof relations[0]; i++) {
         *relations[i] = "b.service";
         assert_int_equal(verdict(), REFUSED);
-        assert_non_null(strstr(problems.list[0].reason, "b.service"));
+        assert_non_null(strstr(problems.list[0].problem.text, "b.service"));
         assert_int_equal(verdict_with(NULL, "b", IN_MEMORY), ACCEPTED);
         *relations[i] = "";
     }
@@ -151,7 +152,7 @@ static void test_job_needs_its_timer(void **state)
     timer->triggers = "a.service";
     assert_int_equal(verdict_with("b.timer", "", IN_MEMORY), ACCEPTED);
     assert_int_equal(verdict_with("a.service", "", IN_MEMORY), REFUSED);
-    assert_non_null(strstr(problems.list[0].remedy, "--unit b.timer"));
+    assert_non_null(strstr(problems.list[0].problem.remedy, "--unit b.timer"));
     set.units[0].type = "simple"; /* a daemon behind OnBootSec= */
     assert_int_equal(verdict(), RISK);
     timer->timers_calendar = "OnCalendar *-*-* 00:00:00";
@@ -178,7 +179,7 @@ static void test_service_without_process_is_a_risk(void **state)
 
 static void test_problem_quotes_its_commands(void **state)
 {
-    static char endless[4 * SHAPE_TEXT_SIZE];
+    static char endless[4 * SHAPE_COMMANDS_SIZE];
     struct unit_info *u = add_unit("a.service");
 
     (void)state;

@@ -27,9 +27,9 @@ static void gather_findings(void)
 
     findings_deinit(&findings);
     check_all(&facts, &all);
-    FINDINGS_FOREACH(f, &all)
-    if (strcmp(f->topic, "sync") == 0)
-        findings_add(&findings, f->level, f->topic, f->where, f->remedy, "%s", f->text)->code = f->code;
+    FINDINGS_FOREACH (f, &all)
+        if (strcmp(f->topic, "sync") == 0)
+            findings_add(&findings, f->level, f->topic, f->where, f->remedy, "%s", f->text)->code = f->code;
     findings_deinit(&all);
 }
 
