@@ -432,7 +432,7 @@ static const char *find_cause(const struct rows_member *m, char buf[static TAKEO
     struct conditions all;
 
     member_detail_conditions(&m->detail, &all);
-    const struct condition *c = conditions_first(&all, EFFECT_UNFIT | EFFECT_WARNS);
+    const struct problem *c = conditions_first(&all, EFFECT_UNFIT | EFFECT_WARNS);
 
     if (c && answer != TAKEOVER_ENDED)
         return condition_sentence(c, buf, TAKEOVER_TEXT_SIZE);

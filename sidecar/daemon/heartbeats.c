@@ -26,7 +26,7 @@ static void queue_heartbeat(struct heartbeats *h, const struct statement_heartbe
 
 void heartbeats_send(struct heartbeats *h)
 {
-    const struct why_not why = why_not_explain(h->uses.why_not);
+    const struct problem why = why_not_explain(h->uses.why_not);
     enum lease_heartbeat_mode mode = lease_heartbeat_mode(h->ctx->lease);
     bool ended = h->ctx->lease->exited;
     struct statement_heartbeat beat = {
@@ -42,7 +42,7 @@ void heartbeats_send(struct heartbeats *h)
         .shared_ms = client_shared_now_ms(h->ctx->client),
         .address = h->ctx->config->address,
         .role = ended ? "ended" : lease_role_name(h->ctx->lease->role),
-        .why_not = lease_controller_starting(h->ctx->lease) ? ROWS_STARTING_TEXT : why.reason,
+        .why_not = lease_controller_starting(h->ctx->lease) ? ROWS_STARTING_TEXT : why.text,
         .reason_code = rows_reason_code(why.code),
         .version = packages_version(h->uses.packages),
         .digest = monitors_digest(h->uses.monitors),

@@ -203,7 +203,7 @@ static void record_pending(struct reload *r, const struct option_row *o, struct 
         step = CONDITION_ENABLE;
     else if (why.obstacle == OBSTACLE_SYNCING)
         step = CONDITION_FILES_OFF;
-    const struct condition *listed = conditions_find(&r->ctx->conditions, step);
+    const struct problem *listed = conditions_find(&r->ctx->conditions, step);
 
     utf8_copy(options, sizeof options, listed ? listed->text : "");
     strbuf_append_item(options, sizeof options, o->name);

@@ -29,7 +29,7 @@ static void compare_version(const struct lease_facts *f, const struct rows_membe
 }
 
 /* R32: reports a controller whose processes the sidecar cannot track. */
-static void add_escape(const struct rows_member *m, const struct condition *c, struct lease_report *report)
+static void add_escape(const struct rows_member *m, const struct problem *c, struct lease_report *report)
 {
     if (c->code == CONDITION_DECLARATION)
         report_add(
@@ -44,7 +44,7 @@ static void add_escape(const struct rows_member *m, const struct condition *c, s
                    "%s does not name the controller that runs, so a second copy may not be found", c->text);
 }
 
-static void add_refused(const struct rows_member *m, const struct condition *c, const char *enable,
+static void add_refused(const struct rows_member *m, const struct problem *c, const char *enable,
                         struct lease_report *report)
 {
     report_add(report, REPORT_PENDING, m->member.name, REMEDY("%s. That checks it again", enable),
@@ -56,7 +56,7 @@ static void add_refused(const struct rows_member *m, const struct condition *c, 
  * its option differs from the leader's, or the leader has an unstored path, too.
  */
 static void add_unstored_path(const struct lease_facts *f, const struct rows_member *m,
-                              const struct condition *c, struct lease_report *report)
+                              const struct problem *c, struct lease_report *report)
 {
     bool holds = member_status_is_holder(&f->context, m);
 
@@ -71,7 +71,7 @@ static void add_unstored_path(const struct lease_facts *f, const struct rows_mem
 }
 
 /* R18: data that would not reach the next leader. */
-static void add_gap(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
+static void add_gap(const struct lease_facts *f, const struct rows_member *m, const struct problem *c,
                     struct lease_report *report)
 {
     const char *name = m->member.name, *what = c->text;
@@ -95,7 +95,7 @@ static void add_gap(const struct lease_facts *f, const struct rows_member *m, co
 }
 
 static void add_pending_findings(const struct lease_facts *f, const struct rows_member *m,
-                                 const struct condition *c, struct lease_report *report)
+                                 const struct problem *c, struct lease_report *report)
 {
     const char *name = m->member.name, *what = c->text;
     const char *enable = REMEDY("on %s: galera-lease enable --lease %s", name, f->lease);

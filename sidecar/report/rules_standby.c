@@ -267,7 +267,7 @@ static void add_eligibility_findings(const struct lease_facts *f, const struct r
 
 /* Is @c the reason in the heartbeat, or the problem with its files? Those have their findings already. */
 static bool is_reported(const struct lease_report *report, const struct rows_member *m,
-                        const struct conditions *all, const struct condition *c)
+                        const struct conditions *all, const struct problem *c)
 {
     if (c->code == CONDITION_FILES)
         return report_has_for(report, REPORT_NOT_ELECTED_FOR_SYNC, m->member.name) &&
@@ -281,7 +281,7 @@ static bool is_reported(const struct lease_report *report, const struct rows_mem
  * shows only one condition. A start problem always needs a finding. A failing precheck may be intended, so it
  * needs one only if the heartbeat shows another condition instead.
  */
-static bool is_hidden(const struct rows_member *m, const struct conditions *all, const struct condition *c)
+static bool is_hidden(const struct rows_member *m, const struct conditions *all, const struct problem *c)
 {
     return rows_member_has_role(m, "follower") && m->member.priority == 0 &&
            c->code != CONDITION_OTHER_LEASE && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS &&

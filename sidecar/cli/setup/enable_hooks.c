@@ -84,7 +84,7 @@ static void match_units(sd_journal *journal, const char *units)
 static bool is_our_notice(const char *field, const char *line)
 {
     return strcmp(field, JOURNAL_LINE_FIELD) == 0 &&
-           (starts_with(line, SCRIPTS_NOTICE) || strstr(line, SCRIPTS_STALE_PID_FILE));
+           (starts_with(line, SCRIPTS_NOTICE) || starts_with(line, SCRIPTS_REMARK));
 }
 
 /* Adds the @field of each matching entry, back to @since_ms of the wall clock. */

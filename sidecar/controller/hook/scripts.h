@@ -11,10 +11,12 @@
  * Prefixes of the lines that hooks/scripts itself prints. Only such lines go into the database, because the
  * user's scripts may print secrets.
  */
-#define SCRIPTS_NOTICE         "galera-lease: "
-#define SCRIPTS_ROGUE_NOTICE   SCRIPTS_NOTICE "rogue: "
-#define SCRIPTS_STALE_PID_FILE " is stale, and was removed"            /* follows the path */
-#define SCRIPTS_LOST_PID_FILE  "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
+#define SCRIPTS_NOTICE        "galera-lease: "
+#define SCRIPTS_ROGUE_NOTICE  SCRIPTS_NOTICE "rogue: "
+#define SCRIPTS_LOST_PID_FILE "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
+
+/* The prefix of its own lines that explain no failure, and stay on this host. */
+#define SCRIPTS_REMARK "galera-lease note: "
 
 #define SCRIPTS_UNSAFE_REMEDY                                                                                \
     "name the controller's user with --run-as (the option run_as), or let only root write there"

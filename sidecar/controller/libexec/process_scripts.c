@@ -163,8 +163,10 @@ static void remove_if_stale(const struct scripts *s)
 
     if (pid == 0)
         _exit(pid_file_remove(s->options->pid_file) < 0);
-    printf("%s%s\n", s->options->pid_file,
-           await_exit(pid) == 0 ? SCRIPTS_STALE_PID_FILE : " is stale, but stays");
+    if (await_exit(pid) == 0)
+        printf(SCRIPTS_REMARK "%s is stale, and was removed\n", s->options->pid_file);
+    else
+        printf("%s is stale, but stays\n", s->options->pid_file);
 }
 
 /*

@@ -69,7 +69,7 @@ bool refusals_has_successor(const struct context *ctx, const struct rows_request
 const char *refusals_cannot_claim(const struct context *ctx, const struct rows_request *q, const char *member,
                                   char ret[REFUSAL_SIZE])
 {
-    const struct condition *own = conditions_first(&ctx->conditions, EFFECT_RANKS_LAST);
+    const struct problem *own = conditions_first(&ctx->conditions, EFFECT_RANKS_LAST);
     const struct rows_member *m = client_member_info(ctx->client, member);
     char text[TAKEOVER_TEXT_SIZE];
     const char *failure;
@@ -106,7 +106,7 @@ const char *refusals_none_can_claim(const struct context *ctx, const struct rows
 
 const char *refusals_unfit(const struct context *ctx, const struct rows_request *q, char ret[REFUSAL_SIZE])
 {
-    const struct condition *cause = conditions_first(&ctx->conditions, EFFECT_UNFIT);
+    const struct problem *cause = conditions_first(&ctx->conditions, EFFECT_UNFIT);
     char reason[ROWS_TEXT_MAX + 1];
 
     if (config_driver(ctx->config)->starts_once)

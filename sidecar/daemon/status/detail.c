@@ -218,7 +218,7 @@ static void update_warnings(struct detail *dt)
 static void describe_conditions(const struct detail *dt, const struct rows_member *stored,
                                 struct member_detail *d)
 {
-    const struct condition *withheld = conditions_find(&dt->ctx->conditions, CONDITION_WITHHELD);
+    const struct problem *withheld = conditions_find(&dt->ctx->conditions, CONDITION_WITHHELD);
 
     utf8_copy(d->withheld, sizeof d->withheld, withheld ? withheld->text : "");
     if (stored && client_overload_pause_ns(dt->ctx->client) != 0)

@@ -113,7 +113,7 @@ static void collect_constants(const struct context *ctx, struct view_constants *
 static void collect_details(struct status *s, struct view_details *d)
 {
     const struct lease *l = s->ctx->lease;
-    const struct why_not why = why_not_explain(s->uses.why_not);
+    const struct problem why = why_not_explain(s->uses.why_not);
 
     collect_constants(s->ctx, &s->view.constants);
     d->written_s = (int64_t)time(NULL);
@@ -124,7 +124,7 @@ static void collect_details(struct status *s, struct view_details *d)
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = guardian_pid(s->uses.guardian);
-    utf8_copy(d->why_not, sizeof d->why_not, why.reason);
+    utf8_copy(d->why_not, sizeof d->why_not, why.text);
     utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
     conditions_encode(&s->ctx->conditions, d->conditions);
     utf8_copy(d->health_text, sizeof d->health_text, monitors_last_health(s->uses.monitors)->text);

@@ -25,23 +25,23 @@
 
 #define TTL_MAX_MS 3600000 /* the longest configurable ttl; a free row with more was edited by hand */
 
-#define SET_REASON(w, ...) format_text((w)->reason, sizeof(w)->reason, __VA_ARGS__)
-#define ADD_REASON(w, ...) strbuf_append_or_cut((w)->reason, sizeof(w)->reason, __VA_ARGS__)
+#define SET_REASON(w, ...) format_text((w)->text, sizeof(w)->text, __VA_ARGS__)
+#define ADD_REASON(w, ...) strbuf_append_or_cut((w)->text, sizeof(w)->text, __VA_ARGS__)
 
-static void set_remedy(struct why_not *w, const char *remedy)
+static void set_remedy(struct problem *w, const char *remedy)
 {
     if (remedy)
         utf8_copy(w->remedy, sizeof w->remedy, remedy);
 }
 
-static void drop_full_stop(struct why_not *w)
+static void drop_full_stop(struct problem *w)
 {
-    w->reason[strlen(w->reason) - 1] = '\0';
+    w->text[strlen(w->text) - 1] = '\0';
 }
 
 /* ---------------------------------------------------------------- each status */
 
-static void explain_leader(const struct why_not_sources *src, struct why_not *w)
+static void explain_leader(const struct why_not_sources *src, struct problem *w)
 {
     if (src->ctx->lease->tracked_down) {
         w->code = ROWS_REASON_TRACKED_DOWN;
@@ -63,7 +63,7 @@ static bool holder_seen_recently(const struct why_not_sources *src)
                                 l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
 }
 
-static void explain_held(const struct why_not_sources *src, struct why_not *w)
+static void explain_held(const struct why_not_sources *src, struct problem *w)
 {
     uint64_t unchanged_ns, left_ns;
 
@@ -81,7 +81,7 @@ static void explain_held(const struct why_not_sources *src, struct why_not *w)
  * The database may have lost commits, so this member waits before it takes a free lease (R4.3). After a hold,
  * that wait is as long as the hold, so add the time left.
  */
-static void explain_watch(const struct why_not_sources *src, struct why_not *w)
+static void explain_watch(const struct why_not_sources *src, struct problem *w)
 {
     uint64_t unchanged_ns, left_ns;
 
@@ -89,7 +89,7 @@ static void explain_watch(const struct why_not_sources *src, struct why_not *w)
     ADD_REASON(w, " It may be taken in %.1f s.", (double)left_ns / LEASE_NS_PER_S);
 }
 
-static void explain_unread(const struct why_not_sources *src, struct why_not *w)
+static void explain_unread(const struct why_not_sources *src, struct problem *w)
 {
     set_remedy(w, errors_database_remedy(src->uses.errors));
     if (!errors_last(src->uses.errors)[0])
@@ -100,7 +100,7 @@ static void explain_unread(const struct why_not_sources *src, struct why_not *w)
 
 /* A member claims only after it has read the other members (R10). A missing grant can prevent that for good.
  */
-static void explain_unknown_name(const struct why_not_sources *src, struct why_not *w)
+static void explain_unknown_name(const struct why_not_sources *src, struct problem *w)
 {
     if (!members_read_has_failed(src->uses.members))
         return;
@@ -108,7 +108,7 @@ static void explain_unknown_name(const struct why_not_sources *src, struct why_n
     explain_unread(src, w);
 }
 
-static void explain_backoff(const struct why_not_sources *src, struct why_not *w)
+static void explain_backoff(const struct why_not_sources *src, struct problem *w)
 {
     const struct health_answer *health = monitors_last_health(src->uses.monitors);
 
@@ -123,14 +123,14 @@ static void explain_backoff(const struct why_not_sources *src, struct why_not *w
         ADD_REASON(w, " health_url said last: %s", health->text);
 }
 
-static void explain_retired(const struct why_not_sources *src, struct why_not *w)
+static void explain_retired(const struct why_not_sources *src, struct problem *w)
 {
     stop_text_retired_remedy(&src->ctx->lease->row, w->remedy, sizeof w->remedy);
 }
 
-static void explain_condition(const struct condition *c, struct why_not *w)
+static void explain_condition(const struct problem *c, struct problem *w)
 {
-    condition_sentence(c, w->reason, sizeof w->reason);
+    condition_sentence(c, w->text, sizeof w->text);
     set_remedy(w, c->remedy);
     if (condition_has_effect(c, EFFECT_START_PROBLEM))
         w->code = ROWS_REASON_CANNOT_START;
@@ -143,7 +143,7 @@ static void explain_condition(const struct condition *c, struct why_not *w)
 /* A status without an entry in this table gets only the sentence from lease_status_text(). */
 static const struct {
     enum rows_reason code;
-    void (*explain)(const struct why_not_sources *src, struct why_not *why);
+    void (*explain)(const struct why_not_sources *src, struct problem *why);
     const char *remedy;
     unsigned effect;      /* the first condition with this effect is the reason */
     bool beats_endpoints; /* keep this reason even if no endpoint is usable */
@@ -173,7 +173,7 @@ static const struct {
  * Says why the controller's stop is not confirmed, from the hooks that the sidecar has run. The guardian runs
  * hooks too, but their results are only in its log.
  */
-static void explain_failed_stop(const struct why_not_sources *src, struct why_not *w)
+static void explain_failed_stop(const struct why_not_sources *src, struct problem *w)
 {
     if (src->ctx->lease->role == LEASE_FENCED)
         SET_REASON(w, "It is stopping its controller by force.");
@@ -213,13 +213,13 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
 }
 
 /* Each later case below replaces the reason or remedy of an earlier case. */
-struct why_not why_not_explain(const struct why_not_sources *src)
+struct problem why_not_explain(const struct why_not_sources *src)
 {
     const struct lease *l = src->ctx->lease;
     enum lease_status status = lease_status(l);
-    const struct condition *condition = conditions_first(&src->ctx->conditions, statuses[status].effect);
+    const struct problem *condition = conditions_first(&src->ctx->conditions, statuses[status].effect);
     const char *unusable = statuses[status].beats_endpoints ? NULL : client_unusable_reason(src->ctx->client);
-    struct why_not w = {.code = statuses[status].code};
+    struct problem w = {.code = statuses[status].code};
 
     SET_REASON(&w, "%s", lease_status_text(status));
     if (statuses[status].remedy)
@@ -232,7 +232,7 @@ struct why_not why_not_explain(const struct why_not_sources *src)
         set_remedy(&w, advise("wait; or " REMEDY_RELEASE));
     /* The last row that this member has read says nothing now. The report has the remedy. */
     if (errors_load_code(src->uses.errors) != 0 && l->role == LEASE_FOLLOWER)
-        w = (struct why_not){.reason = "The load of a dump has closed the lease."};
+        w = (struct problem){.text = "The load of a dump has closed the lease."};
     if (lease_awaits_package(l)) {
         w.code = packages_wait_is_overdue(src->uses.packages) ? ROWS_REASON_UPGRADE_OVERDUE
                                                               : ROWS_REASON_UPGRADING;
@@ -247,6 +247,6 @@ struct why_not why_not_explain(const struct why_not_sources *src)
         SET_REASON(&w, "%s", unusable);
         set_remedy(&w, client_unusable_remedy(src->ctx->client));
     }
-    utf8_sanitise(w.reason); /* a character may have been cut */
+    utf8_sanitise(w.text); /* a character may have been cut */
     return w;
 }

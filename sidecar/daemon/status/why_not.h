@@ -5,6 +5,7 @@
  */
 #include "daemon/context.h"
 #include "database/sql/rows.h"
+#include "util/problem.h"
 
 /* This part has no state. */
 struct why_not_sources {
@@ -23,10 +24,8 @@ struct why_not_sources {
     } uses;
 };
 
-struct why_not {
-    enum rows_reason code; /* for the readers of the member table */
-    char reason[PROBLEM_TEXT_SIZE];
-    char remedy[PROBLEM_TEXT_SIZE]; /* the first thing to do; empty: nothing, or the reason has it */
-};
-
-struct why_not why_not_explain(const struct why_not_sources *sources);
+/*
+ * The code is an enum rows_reason, for the readers of the member table. The remedy is the first thing to do;
+ * empty: nothing, or the text has it.
+ */
+struct problem why_not_explain(const struct why_not_sources *sources);

@@ -122,12 +122,12 @@ enum condition_code condition_code_of(const char *name)
     return CONDITION_OTHER;
 }
 
-bool condition_has_effect(const struct condition *c, unsigned effects)
+bool condition_has_effect(const struct problem *c, unsigned effects)
 {
     return kinds[c->code].effects & effects;
 }
 
-const char *condition_sentence(const struct condition *c, char *buf, size_t size)
+const char *condition_sentence(const struct problem *c, char *buf, size_t size)
 {
     snprintf(buf, size, "%s%s%s", kinds[c->code].before ?: "", c->text, kinds[c->code].after ?: "");
     utf8_sanitise(buf); /* a character may have been cut */
@@ -174,7 +174,7 @@ void conditions_remove(struct conditions *all, enum condition_code code)
     all->count = kept;
 }
 
-const struct condition *conditions_find(const struct conditions *all, enum condition_code code)
+const struct problem *conditions_find(const struct conditions *all, enum condition_code code)
 {
     CONDITIONS_FOREACH (c, all)
         if (c->code == code)
@@ -182,7 +182,7 @@ const struct condition *conditions_find(const struct conditions *all, enum condi
     return NULL;
 }
 
-const struct condition *conditions_first(const struct conditions *all, unsigned effects)
+const struct problem *conditions_first(const struct conditions *all, unsigned effects)
 {
     CONDITIONS_FOREACH (c, all)
         if (condition_has_effect(c, effects))

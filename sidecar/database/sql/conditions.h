@@ -98,27 +98,24 @@ struct condition_kind {
     const struct condition_log *log; /* NULL: the code that finds the condition logs it */
 };
 
-struct condition {
-    enum condition_code code;
-    char text[PROBLEM_TEXT_SIZE], remedy[PROBLEM_TEXT_SIZE]; /* sanitised; both may be empty */
-};
-
-/* Sorted by code, so the most important condition is first. */
+/*
+ * A condition is a problem whose code is an enum condition_code. Its texts are sanitised, and both may be
+ * empty. The list is sorted by code, so the most important condition is first.
+ */
 struct conditions {
     size_t count;
-    struct condition list[CONDITIONS_MAX];
+    struct problem list[CONDITIONS_MAX];
 };
 
 // NOLINTBEGIN(bugprone-macro-parentheses): it declares @c
 #define CONDITIONS_FOREACH(c, conditions)                                                                    \
-    for (const struct condition *c = (conditions)->list; (c) < (conditions)->list + (conditions)->count;     \
-         (c)++)
+    for (const struct problem *c = (conditions)->list; (c) < (conditions)->list + (conditions)->count; (c)++)
 // NOLINTEND(bugprone-macro-parentheses)
 
 const struct condition_kind *condition_kind(enum condition_code code);
 enum condition_code condition_code_of(const char *name);
-bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of @effects */
-const char *condition_sentence(const struct condition *condition, char *buf, size_t size);
+bool condition_has_effect(const struct problem *condition, unsigned effects); /* any of @effects */
+const char *condition_sentence(const struct problem *condition, char *buf, size_t size);
 
 /* Is @sentence that of a condition with this code and text? The text may have been cut. */
 bool condition_is_sentence(enum condition_code code, const char *text, const char *sentence);
@@ -135,8 +132,8 @@ void conditions_add(struct conditions *conditions, enum condition_code code, con
 void conditions_remove(struct conditions *conditions, enum condition_code code);
 
 /* The first entry with that code, or with any of those effects; NULL: there is none. */
-const struct condition *conditions_find(const struct conditions *conditions, enum condition_code code);
-const struct condition *conditions_first(const struct conditions *conditions, unsigned effects);
+const struct problem *conditions_find(const struct conditions *conditions, enum condition_code code);
+const struct problem *conditions_first(const struct conditions *conditions, unsigned effects);
 
 /*
  * Is the member eligible (R11)? If it @adopts a controller that already runs, conditions that only block a

@@ -150,7 +150,7 @@ static bool find_claim_failure(const struct rows_member *m, char *buf, size_t si
     struct conditions all;
 
     member_detail_conditions(&m->detail, &all);
-    const struct condition *failure = conditions_first(&all, EFFECT_RANKS_LAST);
+    const struct problem *failure = conditions_first(&all, EFFECT_RANKS_LAST);
 
     if (failure && buf)
         condition_sentence(failure, buf, size);
