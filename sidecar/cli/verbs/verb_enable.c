@@ -3,8 +3,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/check/check.h"
-#include "cli/check/collect.h"
 #include "cli/config_path.h"
 #include "cli/inspect/local_status.h"
 #include "cli/membership.h"
@@ -13,10 +11,12 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_hooks.h"
+#include "cli/setup/enable_notes.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/enable_proof.h"
 #include "cli/setup/enable_reload.h"
 #include "cli/setup/enable_result.h"
+#include "cli/setup/enable_selftest.h"
 #include "cli/setup/enable_sync.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan.h"
@@ -26,10 +26,7 @@
 #include "config/running.h"
 #include "config/watchdog.h"
 #include "controller/unit.h"
-#include "database/blocking/report_read.h"
-#include "database/selftest/selftest.h"
 #include "database/sql/offer.h"
-#include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -39,68 +36,7 @@
 #include "util/wait.h"
 #include "util/wordlist.h"
 
-#define POLL_NS          (100 * NS_PER_MS)
-#define PROBE_TIMEOUT_NS (3 * LEASE_NS_PER_S)
-
-/* ---------------------------------------------------------------- the selftest */
-
-/*
- * Before it starts a sidecar, enable runs the selftest if this project has not tested the database server's
- * release series (R21).
- */
-
-struct enable_selftest {
-    const struct cli_options *options;
-    const struct config *config;
-    bool failed_before;
-    bool required; /* only a pass lets a member lead */
-};
-
-static int run_selftest(void *context)
-{
-    const struct enable_selftest *e = context;
-    struct cli_options options = *e->options;
-
-    options.timeout_ns = SELFTEST_LIMIT_S * LEASE_NS_PER_S;
-    options.json = false;
-    int r = session_run(verb_selftest, &options);
-
-    if (r == CLI_OK || (r == CLI_INCONCLUSIVE && !e->required && !e->failed_before))
-        return CLI_OK;
-    return output_fail(CLI_FAILED,
-                       "the cluster has not passed the selftest, so enable has started no sidecar\n"
-                       "remove the cause, and enable again%s",
-                       e->required ? "" : ". To accept the risk, add --no-selftest");
-}
-
-/* Call after the steps that write the configuration and the schema. CLI_OK, or CLI_USAGE. */
-static int plan_selftest(struct plan *plan, struct enable_selftest *e, struct session *s, bool sidecar_runs)
-{
-    const struct worker_facts *server = blocking_facts(s->db);
-    struct selftest_record record;
-
-    e->required = blocking_dialect(s->db)->needs_proof;
-    if (e->required && e->options->no_selftest)
-        return output_verb_fail(CLI_USAGE, "enable",
-                                "--no-selftest is refused on Percona XtraDB Cluster: no member would lead");
-    if (e->required)
-        printf("Percona XtraDB Cluster is " DIALECT_PXC_LABEL ". Try a test cluster first.\n"
-               "A long schema change %s %s there. Before each one, run:\n"
-               "    galera-lease hold --for 1h --reason TEXT --lease %s\n",
-               config_driver(e->config)->words->stops, config_driver(e->config)->words->subject,
-               e->config->name);
-    else if (!server->galera || version_is_tested(server->version) || sidecar_runs || e->options->no_selftest)
-        return CLI_OK;
-    selftest_record_read(s->db, &record);
-    e->failed_before = record.decided.verdict == SELFTEST_FAILED;
-    if (record.decided.verdict != SELFTEST_PASSED) {
-        plan_call(plan, run_selftest, e, "galera-lease selftest");
-        plan_set_progress(plan, "testing the cluster");
-    }
-    return session_require_reads(s, "cannot read the result of the selftest, so nothing was changed");
-}
-
-/* ---------------------------------------------------------------- the verb */
+#define POLL_NS (100 * NS_PER_MS)
 
 struct enable {
     struct session *session; /* with the sidecars' login */
@@ -345,7 +281,7 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
         r = admin_connect(&e->admin) ?: verb_init_preview(&e->admin);
     }
     if (r == CLI_OK && !e->options.reload)
-        r = plan_selftest(plan, &e->selftest, s, e->service.running);
+        r = enable_selftest_plan(plan, &e->selftest, s, e->service.running);
     r = r ?: session_require_reads(s, "cannot read the lease, so nothing was changed");
     blocking_disconnect(e->session->db); /* init may follow */
     if (!e->is_first_host)
@@ -548,68 +484,6 @@ static void warn_about_two_controllers(struct enable *e, const struct units *uni
         now.names);
 }
 
-/* The first host has not seen these errors, because they depend on this host. */
-static bool fails_to_verify_a_node(const struct check_facts *facts)
-{
-    FACTS_FOREACH_NODE (n, facts)
-        if (n->error == WORKER_ERROR_OLD_CONNECTOR || n->error == WORKER_ERROR_CLOCK_BEHIND ||
-            n->error == WORKER_ERROR_NO_PROOF)
-            return true;
-    return false;
-}
-
-static void print_quick_ttl(const struct check_facts *facts, bool can_pulse)
-{
-    const struct lease_timing *t = &facts->config->timing;
-    const char *obstacle = t->quick_ttl_ns != 0 ? check_quick_ttl_obstacle(facts, can_pulse) : NULL;
-    char text[FINDING_TEXT_SIZE];
-
-    if (t->quick_ttl_ns == 0)
-        return;
-    check_describe_quick_ttl(facts, text, sizeof text);
-    printf("With a quick ttl of %s, %s.\n", FORMAT_DURATION(t->quick_ttl_ns), text);
-    if (obstacle)
-        output_error("warning: the quick ttl cannot be used now, so a failover takes up to %.1f s: %s",
-                     (double)lease_timing_failover_ns(t) / 1e9, obstacle);
-}
-
-/* Prints what `check` would report about failed writes, write stalls, connections and the quick ttl. */
-static void warn_about_database(const struct config *c)
-{
-    static struct check_facts facts;
-    _cleanup_(findings_deinit) struct findings findings = {};
-    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
-    const struct collect_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
-
-    if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
-        return;
-    facts.config = c;
-    collect_nodes(&login, &facts);
-    collect_database(&login, &facts);
-    explicit_bzero(password, sizeof password);
-    if (!facts_any_node_usable(&facts) || fails_to_verify_a_node(&facts))
-        check_endpoints(&facts, &findings);
-    check_unknown(&facts, &findings);
-    check_replication(&facts, &findings);
-    bool can_pulse = check_stall_setup(&facts, &findings) == 0;
-    size_t notes = findings.count;
-
-    check_connections(&facts, &findings);
-    print_quick_ttl(&facts, can_pulse);
-    facts_deinit(&facts);
-    for (size_t i = 0; i < findings.count; i++) {
-        const struct check_finding *one = &findings.list[i];
-
-        if (i >= notes)
-            output_error("warning: %s: %s\n%s", one->where, one->text, one->remedy);
-        else if (one->level != FINDING_OK && !one->remedy[0] && one->where[0])
-            printf("Note: %s: %s\n", one->where, one->text);
-        else if (one->remedy[0])
-            problem_print(stdout, "Note: %s%s%s\n%s", one->where, one->where[0] ? ": " : "", one->text,
-                          one->remedy);
-    }
-}
-
 static void print_result(const struct enable *e, bool changed)
 {
     bool new_paths = e->sync.seeds && (e->options.given->sync.count > 0 || !e->sync.was_seeded);
@@ -623,10 +497,10 @@ static void print_result(const struct enable *e, bool changed)
                                          .is_first_host = e->is_first_host,
                                          .started_sidecar = !e->service.running};
 
-    if (!(e->is_first_host && e->options.dry_run))
-        warn_about_database(e->config);
-    else /* the sidecar's account does not exist yet */
-        print_quick_ttl(&(struct check_facts){.config = e->config}, true);
+    if (e->is_first_host && e->options.dry_run)
+        enable_notes_print_planned(e->config);
+    else
+        enable_notes_print(e->config);
     enable_hooks_warn_about_rivals(e->config);
     if (!changed)
         enable_result_print_unchanged(e->config);
