@@ -65,13 +65,13 @@ static void run_watch(struct work *work, void *task)
                                     .ret_references = &references,
                                     .on_timer = report_timer,
                                     .userdata = work};
-    struct health health = {};
+    _cleanup_(freep) struct health *health = calloc(1, sizeof *health); /* large, and mostly unused */
     enum watch_result result;
 
-    while ((result = watch_units(&spec, &health)) != WATCH_CANCELLED && !work_is_cancelled(work)) {
-        struct watch_report m = {.result = result, .stopped_cleanly = health.stopped_cleanly};
+    while (health && (result = watch_units(&spec, health)) != WATCH_CANCELLED && !work_is_cancelled(work)) {
+        struct watch_report m = {.result = result, .stopped_cleanly = health->stopped_cleanly};
 
-        strcpy(m.text, health.text);
+        strcpy(m.text, health->text);
         if (result == WATCH_DEAD)
             controller_record_exit(c->run_dir, t->epoch, m.text);
         work_report(work, &m);
