@@ -9,8 +9,6 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 
-#define REPEAT_REMEDY "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
-
 static bool all_nodes_current(const struct check_facts *facts)
 {
     FACTS_FOREACH_NODE (n, facts)
@@ -54,9 +52,9 @@ void check_make_report(const struct check_facts *facts, struct lease_report *ret
                                 .all_nodes_current = all_nodes_current(facts)};
 
     ret->count = 0;
-    if (answer_closed_by_load(d->lease_error)) {
-        lease.load.reason = d->lease_error_text;
-        lease.load.remedy = remedy_for(d->lease_error);
+    if (answer_closed_by_load(d->lease_failure.code)) {
+        lease.load.reason = d->lease_failure.text;
+        lease.load.remedy = remedy_for(d->lease_failure.code);
     } else if (!d->connected || !d->lease_found) { /* check_schema() says why */
         return;
     }
@@ -136,7 +134,7 @@ static void check_member(const struct check_facts *facts, const struct rows_memb
 /* Shows the controller's last line of output. It may have secrets, so only `check` on this host shows it. */
 static void show_last_output(const struct host_facts *h, struct findings *f)
 {
-    if (h->status.fresh && h->status.why_not[0] && h->last_output[0])
+    if (h->status.fresh && h->status.why_not[0] && h->last_output)
         findings_add(
             f, FINDING_WARN, "members", NULL,
             FORMAT(sizeof h->log_path + 64, "read %s if the controller should run here", h->log_path),
@@ -214,21 +212,12 @@ static void check_local_files(const struct check_facts *facts, struct findings *
                      "without status.json, it is unknown whether a sidecar runs on this host");
 }
 
-static const char *remedy_for_read(const struct read_failure *failure)
-{
-    unsigned error = failure->error;
-    bool timed_out = error == 0 || error == ER_LOCK_WAIT_TIMEOUT || error == ER_STATEMENT_TIMEOUT ||
-                     (error == CR_SERVER_LOST && failure->stage != ANSWER_STAGE_CONNECT);
-
-    return timed_out ? REPEAT_REMEDY : remedy_at(failure->stage, error) ?: "run check again";
-}
-
-static void check_read(const char *endpoint, const char *what, const struct read_failure *failure,
+static void check_read(const char *endpoint, const char *what, const struct problem *failure,
                        struct findings *f)
 {
     if (failure->text[0])
-        findings_add(f, FINDING_WARN, "unknown", endpoint, remedy_for_read(failure), "cannot read %s: %s",
-                     what, failure->text);
+        findings_add(f, FINDING_WARN, "unknown", endpoint, failure->remedy, "cannot read %s: %s", what,
+                     failure->text);
 }
 
 void check_unknown(const struct check_facts *facts, struct findings *f)
@@ -237,7 +226,7 @@ void check_unknown(const struct check_facts *facts, struct findings *f)
 
     FACTS_FOREACH_NODE (n, facts) {
         if (n->unknown.text[0])
-            findings_add(f, FINDING_WARN, "unknown", n->endpoint, remedy_for_read(&n->unknown),
+            findings_add(f, FINDING_WARN, "unknown", n->endpoint, n->unknown.remedy,
                          "a query failed, so this node's settings and state are not fully checked: %s",
                          n->unknown.text);
         check_read(n->endpoint, "the rights of the account", &n->catalog.grants_failure, f);
@@ -253,7 +242,7 @@ void check_unknown(const struct check_facts *facts, struct findings *f)
 
 void check_all(const struct check_facts *facts, struct findings *f)
 {
-    static struct lease_report report;
+    struct lease_report report;
 
     check_make_report(facts, &report);
     check_add_report(&report, f);

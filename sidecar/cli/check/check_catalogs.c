@@ -54,16 +54,16 @@ static void check_objects(const struct schema_inventory *r, struct findings *f)
 }
 
 /* check_unknown() reports the other failures. */
-static void check_routines_run(const struct read_failure *failure, struct findings *f)
+static void check_routines_run(const struct problem *failure, struct findings *f)
 {
-    const char *remedy = remedy_for_server_fault(failure->error);
+    const char *remedy = remedy_for_server_fault(failure->code);
 
     if (!facts_failure_stops_routines(failure))
         return;
     struct check_finding *added =
         findings_add(f, FINDING_FAIL, "schema", NULL, remedy ?: advise(CHECK_INIT_REMEDY),
                      "our routines cannot run, and a takeover and guard() need them: %s (error %u)",
-                     failure->text, failure->error);
+                     failure->text, failure->code);
 
     added->needs_init = !remedy;
 }

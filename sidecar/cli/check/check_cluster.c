@@ -106,7 +106,7 @@ static bool node_weight(const struct node_facts *n, uint64_t *ret)
 {
     char text[32];
 
-    return provider_get_value(n->provider_options, "pc.weight", text, sizeof text) &&
+    return provider_get_value(facts_provider_options(n), "pc.weight", text, sizeof text) &&
            parse_u64(text, ret) == 0;
 }
 
@@ -193,8 +193,7 @@ static void check_same_cluster(const struct check_facts *facts, struct findings 
         const char *uuid = facts_node_value(n, "wsrep_cluster_state_uuid");
 
         if (!n->reached || !n->server.galera || uuid[0] == '\0' || !n->server.primary ||
-            n->unusable_error ==
-                WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
+            n->unusable.code == WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
             continue;
         /* Do not compare with the local socket: a list that all hosts share names that node again. */
         bool shared = facts->config->own_node_first && starts_with(facts->nodes[0].endpoint, "unix:");

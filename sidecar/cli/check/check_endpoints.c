@@ -22,15 +22,17 @@ static enum finding_level endpoint_problem_level(const struct check_facts *facts
 
 static const char *connect_remedy(const struct check_facts *facts, const struct node_facts *n)
 {
-    if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
+    if (facts->password_unknown && n->failure.code == ER_ACCESS_DENIED_ERROR)
         return "repair password_file first: this login had no password";
-    if ((n->error == ER_ACCESS_DENIED_ERROR || n->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR) &&
+    if ((n->failure.code == ER_ACCESS_DENIED_ERROR ||
+         n->failure.code == ER_ACCESS_DENIED_NO_PASSWORD_ERROR) &&
         facts_any_node_usable(facts))
         return advise(
             "another node accepts this login, so run {init} on this node. Add --change-password if it "
             "asks for that. Other causes: the account's host; tls = false while the server has "
             "require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost");
-    return remedy_at(ANSWER_STAGE_CONNECT, n->error ?: CR_SERVER_LOST); /* 0: our time limit has passed */
+    return remedy_at(ANSWER_STAGE_CONNECT,
+                     n->failure.code ?: CR_SERVER_LOST); /* 0: our time limit has passed */
 }
 
 static void check_version(const struct node_facts *n, struct findings *f)
@@ -65,17 +67,17 @@ static void check_node_state(const struct check_facts *facts, const struct node_
                      "member leads through it");
         return;
     }
-    if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->server)) {
+    if (n->unusable.code == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->server)) {
         findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint,
                      advise(CLUSTER_LACKS_UUID_REMEDY), CLUSTER_LACKS_UUID_TEXT);
         return;
     }
-    if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER) {
+    if (n->unusable.code == WORKER_ERROR_OTHER_CLUSTER) {
         findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint,
                      advise("if this node should be in the old cluster: stop it, remove its grastate.dat and "
                             "start it as a joining node. If the new cluster replaces the old one and the old "
                             "nodes are stopped: {init --accept-cluster}"),
-                     "no member leads through it: %s", n->unusable_reason);
+                     "no member leads through it: %s", n->unusable.text);
         return;
     }
     if (!n->server.galera && !facts->config->standalone) {
@@ -123,11 +125,11 @@ static void check_controller_endpoint(const struct check_facts *facts, struct fi
     FACTS_FOREACH_NODE (n, facts) {
         if (facts->config->needs_no_node || strcmp(n->endpoint, endpoint) != 0)
             continue;
-        if (!n->reached && refuses_login(n->error))
+        if (!n->reached && refuses_login(n->failure.code))
             findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_remedy(facts, n),
                          "the controller of this host uses this node, and it refuses the sidecar's login. A "
                          "failover often needs a new login, and this member then cannot take over");
-        else if (!n->reached && n->error == CR_UNKNOWN_HOST)
+        else if (!n->reached && n->failure.code == CR_UNKNOWN_HOST)
             findings_add(f, FINDING_WARN, "endpoint", endpoint, connect_remedy(facts, n),
                          "the controller of this host uses this node. A running sidecar keeps its last "
                          "addresses; after a boot this member is not eligible until the name resolves");
@@ -141,20 +143,17 @@ static void check_controller_endpoint(const struct check_facts *facts, struct fi
 void check_endpoints(const struct check_facts *facts, struct findings *f)
 {
     FACTS_FOREACH_NODE (n, facts) {
-        if (!n->reached && n->error == CR_UNKNOWN_HOST) {
+        if (!n->reached && n->failure.code == CR_UNKNOWN_HOST) {
             findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
                          "its name cannot be resolved, so the server was not asked: %s (error %u)",
-                         n->error_text, n->error);
+                         n->failure.text, n->failure.code);
             continue;
         }
         if (!n->reached) {
-            const char *text = n->error_text[0] ? n->error_text : WORKER_TIMEOUT_TEXT;
-
             findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
                          "%s: %s (error %u)",
-                         strcmp(text, WORKER_TIMEOUT_TEXT) == 0 ? "a sidecar may be unable to use it"
-                                                                : "a sidecar cannot use it",
-                         text, n->error);
+                         n->timed_out ? "a sidecar may be unable to use it" : "a sidecar cannot use it",
+                         n->failure.text, n->failure.code);
             continue;
         }
         if (n->lookup_error)
@@ -176,19 +175,19 @@ void check_endpoints(const struct check_facts *facts, struct findings *f)
 /* A wrong table engine is not included: check_schema() names it. */
 static bool is_not_replicated(const struct node_facts *n)
 {
-    return n->unusable_error == WORKER_ERROR_NOT_REPLICATED;
+    return n->unusable.code == WORKER_ERROR_NOT_REPLICATED;
 }
 
 /* The node answers reads, but does not accept a write of the lease. */
 static bool refuses_writes(const struct node_facts *n)
 {
-    return n->unusable_error && !is_not_replicated(n) && n->unusable_error != WORKER_ERROR_ENGINE &&
-           n->unusable_error != WORKER_ERROR_OTHER_CLUSTER;
+    return n->unusable.code && !is_not_replicated(n) && n->unusable.code != WORKER_ERROR_ENGINE &&
+           n->unusable.code != WORKER_ERROR_OTHER_CLUSTER;
 }
 
 static void add_write_failure(const struct node_facts *n, bool writable, struct findings *f)
 {
-    if (n->unusable_error == CR_SERVER_LOST)
+    if (n->unusable.code == CR_SERVER_LOST)
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "
@@ -197,9 +196,9 @@ static void add_write_failure(const struct node_facts *n, bool writable, struct 
                      "take or keep the lease through it");
     else
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
-                     remedy_at(ANSWER_STAGE_WRITE, n->unusable_error),
-                     "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable_reason,
-                     n->unusable_error);
+                     remedy_at(ANSWER_STAGE_WRITE, n->unusable.code),
+                     "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable.text,
+                     n->unusable.code);
 }
 
 void check_replication(const struct check_facts *facts, struct findings *f)
@@ -220,7 +219,7 @@ void check_replication(const struct check_facts *facts, struct findings *f)
                     ? "give every node a binary log, and remove all binlog_* and replicate-* filters"
                     : "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
                       "it to binlog_do_db; then restart the server",
-                "%s", facts->nodes[i].unusable_reason);
+                "%s", facts->nodes[i].unusable.text);
 }
 
 /* ---------------------------------------------------------------- certificates */

@@ -173,7 +173,7 @@ static void check_hook_result(const struct check_facts *facts, struct findings *
  */
 static void check_unproven_fences(const struct check_facts *facts, struct findings *f)
 {
-    if (facts->database.unproven_fences[0])
+    if (facts->database.unproven_fences)
         findings_add(f, FINDING_NOTE, "hooks", NULL,
                      advise("when a crash of the controller is acceptable: {drill --force-stop}"),
                      "no forced stop has proved your own %s on %s",

@@ -18,7 +18,7 @@ static uint64_t longest_pause_ns(const struct check_facts *facts)
     uint64_t longest_ns = 0, ns;
 
     FACTS_FOREACH_NODE (n, facts)
-        if (n->reached && n->server.galera && check_node_death_stall_ns(n->provider_options, &ns))
+        if (n->reached && n->server.galera && check_node_death_stall_ns(facts_provider_options(n), &ns))
             longest_ns = max_u64(longest_ns, ns);
     return longest_ns;
 }

@@ -103,17 +103,17 @@ static void check_lease(const struct check_facts *facts, struct findings *f)
     const struct database_facts *d = &facts->database;
     uint64_t ttl_ms = facts_ttl_ms(facts);
 
-    if (answer_closed_by_load(d->lease_error)) /* the report has it */
+    if (answer_closed_by_load(d->lease_failure.code)) /* the report has it */
         return;
-    if (d->lease_error) {
+    if (d->lease_failure.code) {
         const char *remedy =
-            answer_permanent(d->lease_error) || d->lease_error == ER_NO_SUCH_USER
+            answer_permanent(d->lease_failure.code) || d->lease_failure.code == ER_NO_SUCH_USER
                 ? advise(CHECK_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
                                            "galera_lease_owner@localhost): init creates it again")
-                : remedy_at(ANSWER_STAGE_READ, d->lease_error);
+                : remedy_at(ANSWER_STAGE_READ, d->lease_failure.code);
 
         findings_add(f, FINDING_FAIL, "lease", NULL, remedy, "the lease cannot be read: %s (error %u)",
-                     d->lease_error_text, d->lease_error);
+                     d->lease_failure.text, d->lease_failure.code);
         return;
     }
     if (!facts_know(facts, FACTS_PART_LEASE))

@@ -58,7 +58,7 @@ static void check_setting(const struct node_facts *n, size_t i, struct findings 
     char value[96] = "";
 
     if (strchr(wanted_settings[i].name, '.'))
-        provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);
+        provider_get_value(facts_provider_options(n), wanted_settings[i].name, value, sizeof value);
     else
         snprintf(value, sizeof value, "%s", facts_node_value(n, wanted_settings[i].name));
     if (value[0] == '\0')
@@ -160,7 +160,8 @@ static void check_guard_setting(const struct node_facts *n, const struct guard_s
 
     if (s->pxc_only && n->server.server != SERVER_PXC)
         return;
-    if (find_assignment(n->init_connect, s->name, value) && !provider_value_equals(value, s->wanted))
+    if (find_assignment(facts_node_value(n, "init_connect"), s->name, value) &&
+        !provider_value_equals(value, s->wanted))
         findings_add(f, FINDING_WARN, "setting", n->endpoint,
                      "remove that from init_connect, also in the server's configuration",
                      "init_connect sets %s to %s: " GUARD_FAILS, s->name, value);

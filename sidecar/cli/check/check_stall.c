@@ -126,7 +126,7 @@ static size_t check_members_read_pulse(const struct database_facts *d, struct fi
         bool is_gone = rows_member_has_role(m, "ended") ||
                        m->seen_ms > d->freshness.stale_ms + LEASE_REPORT_FORGET_AFTER_MS;
         const char *remedy =
-            is_gone ? FORMAT(FACTS_REMEDY_MAX,
+            is_gone ? FORMAT(FINDING_TEXT_SIZE,
                              advise("start its sidecar; if it will not come back: {forget --member %s}"),
                              m->member.name)
                     : advise("run {check} on that host");
@@ -140,8 +140,6 @@ static size_t check_members_read_pulse(const struct database_facts *d, struct fi
 
 static size_t check_node_accepts_pulse(const struct node_facts *n, struct findings *f)
 {
-    char cause[2 * FACTS_TEXT_MAX];
-
     if (!n->pulse_refused)
         return 0;
     if (!n->server.writable)
@@ -150,18 +148,18 @@ static size_t check_node_accepts_pulse(const struct node_facts *n, struct findin
     if (facts_node_value_is(n, "check_constraint_checks", "OFF"))
         return add_unprotected(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
                                "SET GLOBAL check_constraint_checks = 1");
-    if (n->pulse_error == 0) /* it may have lost its quorum meanwhile */
+    if (n->pulse_failure.code == 0) /* it may have lost its quorum meanwhile */
         return add_unprotected(f, n->endpoint, "this node has refused a test pulse", "run check again");
-    snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
-             n->pulse_error);
-    bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
-                   n->pulse_error == ER_BAD_FIELD_ERROR;
+    _cleanup_(freep) char *cause =
+        heap_format("this node refuses pulses: %s (error %u)", n->pulse_failure.text, n->pulse_failure.code);
+    bool missing = n->pulse_failure.code == ER_TABLEACCESS_DENIED_ERROR ||
+                   n->pulse_failure.code == ER_NO_SUCH_TABLE || n->pulse_failure.code == ER_BAD_FIELD_ERROR;
 
     return add_unprotected(f, n->endpoint, cause,
                            missing ? advise(CHECK_INIT_REMEDY)
-                           : n->pulse_error == ER_LOCK_WAIT_TIMEOUT
+                           : n->pulse_failure.code == ER_LOCK_WAIT_TIMEOUT
                                ? "wait for the end of its backup or state transfer"
-                               : remedy_at(ANSWER_STAGE_READ, n->pulse_error) ?: "fix that error");
+                               : remedy_at(ANSWER_STAGE_READ, n->pulse_failure.code) ?: "fix that error");
 }
 
 /* The commits that wait in a stall take the pool's threads, and the pulses queue behind them. */
@@ -212,7 +210,7 @@ static bool names_galera_port(const struct check_facts *facts, const char *flags
 {
     char port[8];
 
-    return provider_get_value(facts->nodes[0].provider_options, "base_port", port, sizeof port) &&
+    return provider_get_value(facts_provider_options(&facts->nodes[0]), "base_port", port, sizeof port) &&
            strstr(FORMAT(FINDING_TEXT_SIZE, "%s ", flags), FORMAT(16, ":%s ", port));
 }
 
@@ -242,7 +240,6 @@ static size_t check_node_list(const struct check_facts *facts, struct findings *
 {
     size_t reachable = 0, nodes = 0;
     uint64_t size = 0;
-    char cause[FACTS_TEXT_MAX];
 
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct node_facts *n = &facts->nodes[i];
@@ -259,7 +256,9 @@ static size_t check_node_list(const struct check_facts *facts, struct findings *
     }
     if (nodes >= size)
         return 0;
-    snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
+    _cleanup_(freep) char *cause =
+        heap_format("this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
+
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
         return add_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))

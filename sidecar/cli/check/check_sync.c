@@ -5,7 +5,9 @@
 #include "database/sql/version.h"
 #include "report/sync_cost.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/strbuf.h"
 
 #define TOPIC      "sync"
@@ -58,35 +60,38 @@ static void check_this_host(const struct check_facts *facts, struct findings *f)
     if (s->head == SYNC_HEAD_DAMAGED)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, advise("run {files seed} on the host that led last"),
                      "the head of the stored files is damaged or forged, so no other host can get them");
-    if (s->unconfigured_paths[0])
+    if (s->unconfigured_paths)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(SYNC_SUMMARY_JOIN_REMEDY),
                      "the lease syncs %s, but the option sync of this host lacks it", s->unconfigured_paths);
-    if (s->unstored_paths[0] && !publishes_unstored_path(facts))
+    if (s->unstored_paths && !publishes_unstored_path(facts))
         findings_add(f, FINDING_WARN, TOPIC, NULL, advise("run {enable --sync PATH} on the leader"),
                      "the option sync has %s, but the stored files lack it: it does not move with the lease",
                      s->unstored_paths);
 }
 
+static void check_hazard(const struct config *c, const struct hazard_facts *h, struct findings *f)
+{
+    _cleanup_(freep) char *remedy = heap_format("on the leader, then on each other host: ");
+
+    if (h->adds_path)
+        heap_append(&remedy, "galera-lease enable --lease %s ", c->name);
+    for (size_t i = 0; i < h->change_count; i++)
+        heap_append(&remedy, "%s%s", i == 0 ? "" : h->adds_path ? " " : ", and ", h->changes[i]);
+    if (!h->adds_path)
+        heap_append(&remedy, advise(" in %s, and run {enable}"), c->file);
+    findings_add(f, FINDING_FAIL, TOPIC, NULL, remedy, "%s", h->reason);
+}
+
 static void check_disk(const struct check_facts *facts, struct findings *f)
 {
     const struct sync_facts *s = &facts->sync;
-    const struct config *c = facts->config;
 
     if (s->seed_problem.text[0])
         findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.text);
     if (facts->database.files.mode == SYNC_MODE_OFF)
         return;
-    for (const struct hazard_facts *h = s->hazards; h < s->hazards + s->hazard_count; h++)
-        findings_add(
-            f, FINDING_FAIL, TOPIC, NULL,
-            h->adds_path
-                ? FORMAT(FINDING_TEXT_SIZE,
-                         "on the leader, then on each other host: galera-lease enable --lease %s %s", c->name,
-                         h->changes)
-                : FORMAT(FINDING_TEXT_SIZE,
-                         advise("on the leader, then on each other host: %s in %s, and run {enable}"),
-                         h->changes, c->file),
-            "%s", h->reason);
+    HEAP_FOREACH (h, s->hazards, s->hazard_count)
+        check_hazard(facts->config, h, f);
     if (s->search_problem.text[0])
         findings_add(f, s->key_forbidden ? FINDING_SKIP : FINDING_WARN, TOPIC, NULL,
                      s->key_forbidden ? NULL : s->search_problem.remedy,

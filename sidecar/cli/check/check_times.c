@@ -219,7 +219,7 @@ void check_times(const struct check_facts *facts, struct findings *f)
     FACTS_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
             continue;
-        if (!parse_timeouts(n->provider_options, &e)) {
+        if (!parse_timeouts(facts_provider_options(n), &e)) {
             findings_add(f, FINDING_SKIP, TOPIC, n->endpoint, NULL,
                          "wsrep_provider_options could not be read: its times are not checked");
             continue;

@@ -144,7 +144,7 @@ static bool check_departure(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
     const struct database_facts *d = &facts->database;
-    const struct unit_facts *first = &h->units[0];
+    const struct unit_facts *first = h->unit_count > 0 ? &h->units[0] : &(struct unit_facts){};
 
     if (h->status.exists || h->status.unreadable || h->service_enabled || first->gated)
         return false;
@@ -185,9 +185,9 @@ void check_units(const struct check_facts *facts, struct findings *f)
     }
     HEAP_FOREACH (r, h->rivals.list, h->rivals.count)
         findings_add(f, FINDING_WARN, "unit", r->name, r->problem.remedy, "%s", r->problem.text);
-    if (needs_gate(facts) || h->units[0].gated)
+    if (needs_gate(facts) || (h->unit_count > 0 && h->units[0].gated))
         check_shape(facts, f);
-    for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
+    HEAP_FOREACH (t, h->tracked, h->tracked_count)
         if (t->process.text[0])
             findings_add(f,
                          facts->config->health_url[0] ? FINDING_NOTE
@@ -284,10 +284,10 @@ void check_boot(const struct check_facts *facts, struct findings *f)
     const struct host_facts *h = &facts->host;
     const char *service = FORMAT(UNIT_NAME_SIZE, "galera-lease@%s", facts->config->name);
 
-    for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
+    HEAP_FOREACH (t, h->tracked, h->tracked_count)
         if (t->boot.text[0])
             findings_add(f, FINDING_WARN, TOPIC, NULL, t->boot.remedy, "%s", t->boot.text);
-    for (const struct unit_facts *u = h->units; u < h->units + h->unit_count; u++)
+    HEAP_FOREACH (u, h->units, h->unit_count)
         if (u->is_volatile)
             findings_add(f, FINDING_WARN, TOPIC, u->name, "put its file into /etc/systemd/system",
                          "the controller's unit exists only until the next boot");

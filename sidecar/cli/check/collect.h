@@ -39,10 +39,8 @@ void collect_certificates(struct check_facts *facts);
 /* Runs the check hook. Blocks for check_budget at most. */
 void collect_check_hook(struct check_facts *facts);
 
-void facts_deinit(struct check_facts *facts);
-
 /* Takes the kept failure of @db, if it has one. */
-void collect_take_failure(struct blocking *db, struct read_failure *ret);
+void collect_take_failure(struct blocking *db, struct problem *ret);
 
 /* A part of collect_host(). */
 void collect_units(struct check_facts *facts);

@@ -20,9 +20,8 @@
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
-#include "util/utf8.h"
 
 #define CONNECT_TIMEOUT_NS LEASE_NS_PER_S
 
@@ -76,11 +75,10 @@ static void query_tables(struct blocking *db, struct database_facts *d)
     if (!t)
         return;
     d->tables_read = true;
-    for (size_t i = 0; i < t->rows && d->table_count < FACTS_TABLES_MAX; i++) {
-        utf8_copy(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
-        utf8_copy(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
-        d->tables[d->table_count++].primary_key = strcmp(table_text(t, i, 2), "1") == 0;
-    }
+    for (size_t i = 0; i < t->rows; i++)
+        *HEAP_ADD(d->tables, d->table_count) =
+            (struct table_facts){heap_printable(table_text(t, i, 0)), heap_printable(table_text(t, i, 1)),
+                                 strcmp(table_text(t, i, 2), "1") == 0};
 }
 
 static bool pulse_readable(struct blocking *db, const char *lease)
@@ -129,7 +127,7 @@ static void query_fences(struct blocking *db, const struct config *c, struct dat
         return;
     t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
     for (size_t i = 0; t && i < t->rows; i++)
-        strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));
+        heap_append_item(&d->unproven_fences, table_text(t, i, 0));
 }
 
 static void query_lease(struct blocking *db, const struct collect_login *l, struct database_facts *d)
@@ -141,8 +139,8 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
 
     if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER ||
         answer_closed_by_load(error.error)) {
-        d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
-        utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
+        problem_set(&d->lease_failure, "%s", error.text);
+        d->lease_failure.code = error.error ?: WORKER_ERROR_MALFORMED;
     }
     finish_part(db, d, FACTS_PART_LEASE);
     d->lease_found = d->lease_found && r == BLOCKING_OK;
@@ -162,7 +160,7 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
 
 /* NULL: no endpoint is usable. */
 static struct blocking *connect_to(const struct node_facts *n, const struct collect_login *l,
-                                   struct read_failure *ret_failure)
+                                   struct problem *ret_failure)
 {
     struct blocking *db = NULL;
     struct blocking_config k;
@@ -178,9 +176,9 @@ static struct blocking *connect_to(const struct node_facts *n, const struct coll
     k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
     int r = blocking_open(&k, &db, &error);
 
-    ret_failure->error = error.error;
     if (r != BLOCKING_OK)
-        utf8_copy(ret_failure->text, FACTS_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
+        facts_set_read_failure(ret_failure, error.error, ANSWER_STAGE_CONNECT,
+                               r < 0 ? strerror(-r) : error.text);
     return db;
 }
 
@@ -206,17 +204,6 @@ void collect_database(const struct collect_login *l, struct check_facts *facts)
         query_database(db, l, &facts->database);
     }
     collect_sync(db, facts);
-}
-
-void facts_deinit(struct check_facts *facts)
-{
-    shape_problems_deinit(&facts->host.shape);
-    rival_units_deinit(&facts->host.rivals);
-    free(facts->database.members);
-    free(facts->database.http_unreachable);
-    facts->database.http_unreachable = NULL;
-    facts->database.members = NULL;
-    facts->database.member_count = 0;
 }
 
 /* ---------------------------------------------------------------- the members' HTTP ports */

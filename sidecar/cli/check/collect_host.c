@@ -15,11 +15,13 @@
 #include "controller/command.h"
 #include "util/executable.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/parse.h"
-#include "util/strbuf.h"
 #include "util/utf8.h"
 #include "util/write_probe.h"
+
+#define LAST_OUTPUT_MAX 255
 
 static void read_status(struct check_facts *facts)
 {
@@ -71,8 +73,8 @@ static void read_last_output(struct check_facts *facts)
     text[n > 0 ? n : 0] = '\0';
     const char *line = strrchr(text, '\n');
 
-    snprintf(facts->host.last_output, sizeof facts->host.last_output, "%s", line ? line + 1 : text);
-    utf8_sanitise(facts->host.last_output);
+    if (text[0])
+        facts->host.last_output = heap_format("%.*s", LAST_OUTPUT_MAX, line ? line + 1 : text);
 }
 
 static void format_libexec_path(const struct check_facts *facts, const char *name, char *buf, size_t size)
@@ -204,7 +206,7 @@ static void add_earliest_expiry(struct check_facts *facts, enum certificate_use 
         X509_NAME_oneline(X509_get_subject_name(cert), earliest.subject, sizeof earliest.subject);
     }
     if (earliest.expires_s != INT64_MAX)
-        facts->certificates[facts->certificate_count++] = earliest;
+        *HEAP_ADD(facts->certificates, facts->certificate_count) = earliest;
     sk_X509_INFO_pop_free(all, X509_INFO_free);
     BIO_free(file);
     ERR_clear_error();

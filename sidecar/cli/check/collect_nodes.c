@@ -18,6 +18,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/thread.h"
 #include "util/utf8.h"
@@ -58,16 +59,19 @@ static const char *find_lookup_error(const char *text)
     return resolver_is_waiting(endpoint.host, true) ? RESOLVER_SILENT_TEXT : resolver_failure(endpoint.host);
 }
 
-static void keep_first_failure(struct read_failure *failure, const struct blocking_error *error)
+static void set_failure(struct problem *ret, const struct blocking_error *error)
 {
-    if (failure->text[0])
-        return;
-    failure->error = error->error;
-    failure->stage = error->stage;
-    utf8_copy(failure->text, sizeof failure->text, error->text);
+    problem_set(ret, "%s", error->text);
+    ret->code = error->error;
 }
 
-void collect_take_failure(struct blocking *db, struct read_failure *ret)
+static void keep_first_failure(struct problem *failure, const struct blocking_error *error)
+{
+    if (!failure->text[0])
+        facts_set_read_failure(failure, error->error, error->stage, error->text);
+}
+
+void collect_take_failure(struct blocking *db, struct problem *ret)
 {
     if (blocking_has_failed(db))
         keep_first_failure(ret, blocking_error(db));
@@ -81,28 +85,29 @@ static void query_text(struct blocking *db, const char *sql, char *buf, size_t s
     utf8_copy(buf, size, table_text(t, 0, 0));
 }
 
+static void add_value(struct node_facts *n, const char *name, const char *text)
+{
+    *HEAP_ADD(n->values, n->value_count) = (struct node_value){heap_printable(name), heap_printable(text)};
+}
+
+/* @sql gives a name and a value in each row. */
 static void query_values(struct blocking *db, struct node_facts *n, const char *sql)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
 
-    if (!t || t->columns != 2)
-        return;
-    for (size_t i = 0; i < t->rows && n->value_count < FACTS_VALUES_MAX; i++) {
-        utf8_copy(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
-        utf8_copy(n->values[n->value_count].text, sizeof n->values[0].text, table_text(t, i, 1));
-        n->value_count++;
-    }
+    for (size_t i = 0; t && t->columns == 2 && i < t->rows; i++)
+        add_value(n, table_text(t, i, 0), table_text(t, i, 1));
 }
 
-static void query_provider_options(struct blocking *db, struct node_facts *n)
+/* @sql gives one value, in one or more columns. */
+static void query_long_value(struct blocking *db, struct node_facts *n, const char *name, const char *sql)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_PROVIDER_OPTIONS_SQL);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
+    _cleanup_(freep) char *text = NULL;
 
-    if (!t || t->rows != 1 || t->columns != 2)
-        return;
-    utf8_copy(n->provider_options, sizeof n->provider_options, table_text(t, 0, 0));
-    utf8_copy(n->provider_options + strlen(n->provider_options),
-              sizeof n->provider_options - strlen(n->provider_options), table_text(t, 0, 1));
+    for (size_t i = 0; t && i < t->columns; i++)
+        heap_append(&text, "%s", table_text(t, 0, i));
+    add_value(n, name, text);
 }
 
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
@@ -156,10 +161,14 @@ static void query_clock(struct blocking *db, struct node_facts *n)
     n->samples[n->sample_count++] = s;
 }
 
-/* Unless @as_sidecar, accepts any node that allows a login, even without a quorum. */
+/*
+ * Unless @as_sidecar, accepts any node that allows a login, even without a quorum. Returns BLOCKING_TIMEOUT
+ * if the node was silent.
+ */
 static int open_node(const struct collect_login *l, const struct node_facts *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
 {
+    struct blocking_error attempt = {};
     struct blocking_config k;
 
     config_get_connection(l->config, n->endpoint, &k);
@@ -167,7 +176,10 @@ static int open_node(const struct collect_login *l, const struct node_facts *n, 
     k.limit_ns = l->limit_ns;
     k.require_lease_support = as_sidecar;
     k.dirty_reads = !as_sidecar;
-    return blocking_open(&k, ret, ret_error);
+    k.errors = &attempt;
+    int r = blocking_open(&k, ret, ret_error);
+
+    return attempt.result == BLOCKING_TIMEOUT ? BLOCKING_TIMEOUT : r;
 }
 
 /* Tests only writable nodes: a node without a quorum would block. */
@@ -192,8 +204,7 @@ static void probe_replication(const struct collect_login *l, struct node_facts *
             keep_first_failure(&n->unknown, &error);
         return;
     }
-    n->unusable_error = error.error;
-    snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
+    set_failure(&n->unusable, &error);
 }
 
 static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_t instance)
@@ -225,8 +236,7 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
     }
     pulse_decode_view(t, &n->survey);
     n->pulse_refused = !pulse_decode(t).ok;
-    n->pulse_error = error.error;
-    snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
+    set_failure(&n->pulse_failure, &error);
 }
 
 static void read_stall_facts(struct blocking *db, const struct config *c, struct node_facts *n)
@@ -248,14 +258,13 @@ static void read_grants(struct blocking *db, struct catalog_facts *c)
     _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
 
     query_text(db, NODE_ROLE_SQL, c->role, sizeof c->role);
-    for (size_t i = 0; grants && i < grants->rows && c->grant_count < FACTS_GRANTS_MAX; i++)
+    for (size_t i = 0; grants && i < grants->rows; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
-            utf8_copy(c->grants[c->grant_count++], FACTS_GRANT_TEXT_MAX, table_text(grants, i, 0));
+            *HEAP_ADD(c->grants, c->grant_count) = heap_printable(table_text(grants, i, 0));
 }
 
 /* Returns the error of the entries' own test, or 0. Other findings report a load, and a missing routine. */
-static unsigned try_access(struct blocking *db, const char *lease, bool as_sidecar,
-                           struct read_failure *failure)
+static unsigned try_access(struct blocking *db, const char *lease, bool as_sidecar, struct problem *failure)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {};
@@ -271,7 +280,7 @@ static unsigned try_access(struct blocking *db, const char *lease, bool as_sidec
 }
 
 /* No lease has the name "". */
-static enum lease_access read_access(struct blocking *db, const char *lease, struct read_failure *failure)
+static enum lease_access read_access(struct blocking *db, const char *lease, struct problem *failure)
 {
     if (try_access(db, lease, true, failure) == ER_PROCACCESS_DENIED_ERROR)
         return LEASE_ACCESS_DENIED;
@@ -314,8 +323,7 @@ static void probe_catalog(void *userdata)
     k.lease = k.run_dir = NULL; /* a refused login must not make the sidecar back off */
     n->reached = blocking_open(&k, &db, &error) == BLOCKING_OK &&
                  blocking_query(db, true, NODE_CATCH_UP_SQL, &t, &error) == BLOCKING_OK;
-    n->error = error.error;
-    utf8_copy(n->error_text, sizeof n->error_text, error.text);
+    set_failure(&n->failure, &error);
     if (!n->reached)
         return;
     n->server = *blocking_facts(db);
@@ -347,8 +355,8 @@ static void probe_node(void *userdata)
     struct blocking_error error = {};
     int r = open_node(p->login, n, false, &db, &error);
 
-    n->error = error.error;
-    snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
+    set_failure(&n->failure, &error);
+    n->timed_out = r == BLOCKING_TIMEOUT;
     if (r != BLOCKING_OK) {
         p->first_views->missing--;
         return;
@@ -361,11 +369,11 @@ static void probe_node(void *userdata)
     p->first_views->latest_ns = clocks_boot_ns();
     p->first_views->missing--;
     query_values(db, n, NODE_SETTINGS_SQL);
-    query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
+    query_long_value(db, n, "init_connect", NODE_INIT_CONNECT_SQL);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
     if (blocking_dialect(db)->has_wsrep)
-        query_provider_options(db, n);
+        query_long_value(db, n, "wsrep_provider_options", NODE_PROVIDER_OPTIONS_SQL);
     await_second_readings(p);
     if (n->sample_count == 1)
         query_clock(db, n);
@@ -381,8 +389,8 @@ static void probe_node(void *userdata)
         blocking_error(db)->non_primary) /* the missing quorum is a finding of its own */
         blocking_take_error(db);
     collect_take_failure(db, &n->unknown);
-    n->blocked = n->unknown.error == ER_LOCK_WAIT_TIMEOUT || n->unknown.error == ER_STATEMENT_TIMEOUT ||
-                 n->unknown.error == CR_SERVER_LOST;
+    n->blocked = n->unknown.code == ER_LOCK_WAIT_TIMEOUT || n->unknown.code == ER_STATEMENT_TIMEOUT ||
+                 n->unknown.code == CR_SERVER_LOST;
     if (!n->blocked)
         read_catalog(db, p->login->config->name, n);
     db = blocking_close(db); /* one connection at a time */

@@ -10,25 +10,11 @@
 #include "optional/files/store.h"
 #include "util/cleanup.h"
 #include "util/format.h"
-#include "util/strbuf.h"
-#include "util/utf8.h"
-
-static bool is_configured(const struct config *c, const char *path)
-{
-    for (size_t i = 0; i < c->sync.count; i++)
-        if (strcmp(c->sync.text[i], path) == 0)
-            return true;
-    return false;
-}
-
-static void append_path(char list[FACTS_TEXT_MAX], const char *path)
-{
-    strbuf_append_item(list, FACTS_TEXT_MAX, path);
-}
+#include "util/heap.h"
 
 static void collect_access(const struct config *c, const struct manifest *head, struct review *ret)
 {
-    static struct config_sync settings;
+    struct config_sync settings = {};
 
     config_get_sync(c, &settings);
     review_access(&settings.disk, head, ret);
@@ -46,10 +32,10 @@ static enum sync_result compare_paths(struct store *store, const struct config *
         return r == SYNC_DAMAGED ? SYNC_OK : r;
     for (size_t i = 0; i < c->sync.count; i++)
         if (!manifest_has_path(&head, c->sync.text[i]))
-            append_path(s->unstored_paths, c->sync.text[i]);
+            heap_append_item(&s->unstored_paths, c->sync.text[i]);
     for (size_t i = 0; i < head.path_count; i++)
-        if (!is_configured(c, head.paths[i]))
-            append_path(s->unconfigured_paths, head.paths[i]);
+        if (!config_list_has(&c->sync, head.paths[i]))
+            heap_append_item(&s->unconfigured_paths, head.paths[i]);
     collect_access(c, &head, &s->access);
     return SYNC_OK;
 }
@@ -64,7 +50,7 @@ static void read_head(struct store *store, struct check_facts *facts)
     if (facts->sync.head == SYNC_HEAD_VALID)
         r = compare_paths(store, facts->config, &facts->sync, &problem);
     if (r != SYNC_OK)
-        utf8_copy(facts->database.unknown[FACTS_PART_HEAD].text, FACTS_TEXT_MAX, problem.text);
+        facts_set_read_failure(&facts->database.unknown[FACTS_PART_HEAD], 0, ANSWER_STAGE_READ, problem.text);
 }
 
 /*
@@ -77,27 +63,27 @@ static void add_hazard(void *userdata, const struct disk_hazard *h)
                                           [DISK_ADD_EXCLUDE] = "add \"%s\" to sync_exclude",
                                           [DISK_REMOVE_EXCLUDE] = "remove \"%s\" from sync_exclude"};
     struct sync_facts *s = userdata;
-    struct hazard_facts found = {.adds_path = h->remedy == DISK_ADD_PATH};
     struct hazard_facts *last = s->hazard_count > 0 ? &s->hazards[s->hazard_count - 1] : NULL;
+    bool adds_path = h->remedy == DISK_ADD_PATH;
 
     if (h->is_link) /* only the owner's links count, and the report has those */
         return;
-    utf8_copy(found.reason, sizeof found.reason, h->reason);
-    snprintf(found.changes, sizeof found.changes, formats[h->remedy],
-             found.adds_path ? SHELL_PATH(h->value) : h->value);
-    utf8_sanitise(found.changes);
-    if (!last || strcmp(last->reason, found.reason) != 0) {
-        if (s->hazard_count < FACTS_HAZARDS_MAX)
-            s->hazards[s->hazard_count++] = found;
-    } else if (!strstr(last->changes, found.changes)) {
-        strbuf_append_or_cut(last->changes, sizeof last->changes, "%s%s", found.adds_path ? " " : ", and ",
-                             found.changes);
+    if (!last || strcmp(last->reason, h->reason) != 0) {
+        last = HEAP_ADD(s->hazards, s->hazard_count);
+        *last = (struct hazard_facts){.reason = heap_format("%s", h->reason), .adds_path = adds_path};
     }
+    _cleanup_(freep) char *change =
+        heap_format(formats[h->remedy], adds_path ? SHELL_PATH(h->value) : h->value);
+
+    for (size_t i = 0; i < last->change_count; i++)
+        if (strcmp(last->changes[i], change) == 0)
+            return;
+    *HEAP_ADD(last->changes, last->change_count) = steal_ptr(change);
 }
 
 static void read_disk(const struct config *c, struct sync_facts *s)
 {
-    static struct config_sync settings;
+    struct config_sync settings = {};
     struct sync_seed seed;
 
     config_get_sync(c, &settings);

@@ -14,6 +14,7 @@
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/heap.h"
 #include "util/subprocess.h"
 #include "util/wordlist.h"
 
@@ -69,7 +70,7 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
     UNIT_SET_FOREACH (u, set) {
         if (unit_set_role(set, u) == UNIT_SLICE)
             continue;
-        struct unit_facts *d = &h->units[h->unit_count++];
+        struct unit_facts *d = HEAP_ADD(h->units, h->unit_count);
 
         settings.syncs_runtime_directory = config_syncs_runtime_directory(c, u->runtime_directory);
         *d = (struct unit_facts){.gated = drop_in_is_loaded(u),
@@ -103,9 +104,8 @@ void collect_units(struct check_facts *facts)
     if (r < 0) {
         if (r != -EHOSTDOWN && r != -EINVAL)
             unreadable_note(c->controller_unit, -r);
-        for (struct wordlist_cursor name = {.rest = c->controller_unit};
-             h->unit_count < UNIT_SET_MAX && wordlist_next(&name);) {
-            struct unit_facts *d = &h->units[h->unit_count++];
+        WORDLIST_FOREACH (name, c->controller_unit) {
+            struct unit_facts *d = HEAP_ADD(h->units, h->unit_count);
 
             if (!unit_name_complete(name.word, d->name))
                 strcpy(d->file_state, "not-found");
@@ -155,7 +155,7 @@ void collect_other_units(struct check_facts *facts)
     collect_service(c, &m, h);
     if (read_units(&set, &m, c->track_unit))
         UNIT_SET_FOREACH (u, &set)
-            trackable_check(&set, u, &h->tracked[h->tracked_count++]);
+            trackable_check(&set, u, HEAP_ADD(h->tracked, h->tracked_count));
     if (h->service_state[0])
         proxies_find(c, "", &h->proxies);
     h->rivals = rival_units_find(c);

@@ -3,7 +3,73 @@
 #include <string.h>
 #include <strings.h>
 
+#include "database/link/remedy.h"
 #include "database/schema/schema.h"
+#include "util/heap.h"
+
+#define REPEAT_REMEDY "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
+
+static void node_deinit(struct node_facts *n)
+{
+    HEAP_FOREACH (value, n->values, n->value_count) {
+        free(value->name);
+        free(value->text);
+    }
+    free(n->values);
+    heap_free_texts(n->catalog.grants, n->catalog.grant_count);
+}
+
+static void database_deinit(struct database_facts *d)
+{
+    HEAP_FOREACH (table, d->tables, d->table_count) {
+        free(table->name);
+        free(table->engine);
+    }
+    free(d->tables);
+    free(d->members);
+    free(d->http_unreachable);
+    free(d->unproven_fences);
+}
+
+static void host_deinit(struct host_facts *h)
+{
+    shape_problems_deinit(&h->shape);
+    rival_units_deinit(&h->rivals);
+    free(h->last_output);
+    free(h->units);
+    free(h->tracked);
+}
+
+static void sync_deinit(struct sync_facts *s)
+{
+    HEAP_FOREACH (hazard, s->hazards, s->hazard_count) {
+        free(hazard->reason);
+        heap_free_texts(hazard->changes, hazard->change_count);
+    }
+    free(s->hazards);
+    free(s->unstored_paths);
+    free(s->unconfigured_paths);
+}
+
+void facts_deinit(struct check_facts *facts)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        node_deinit(&facts->nodes[i]);
+    database_deinit(&facts->database);
+    host_deinit(&facts->host);
+    sync_deinit(&facts->sync);
+    free(facts->certificates);
+    memset(facts, 0, sizeof *facts);
+}
+
+void facts_set_read_failure(struct problem *ret, unsigned error, enum answer_stage stage, const char *text)
+{
+    bool timed_out = error == 0 || error == ER_LOCK_WAIT_TIMEOUT || error == ER_STATEMENT_TIMEOUT ||
+                     (error == CR_SERVER_LOST && stage != ANSWER_STAGE_CONNECT);
+
+    problem_set(ret, "%s\n%s", text, timed_out ? REPEAT_REMEDY : remedy_at(stage, error) ?: "run check again");
+    ret->code = error;
+}
 
 const char *facts_node_value(const struct node_facts *n, const char *name)
 {
@@ -11,6 +77,11 @@ const char *facts_node_value(const struct node_facts *n, const char *name)
         if (strcasecmp(n->values[i].name, name) == 0) /* the case of some status names varies */
             return n->values[i].text;
     return "";
+}
+
+const char *facts_provider_options(const struct node_facts *n)
+{
+    return facts_node_value(n, "wsrep_provider_options");
 }
 
 bool facts_node_value_is(const struct node_facts *n, const char *name, const char *text)
@@ -21,7 +92,7 @@ bool facts_node_value_is(const struct node_facts *n, const char *name, const cha
 bool facts_node_usable(const struct check_facts *facts, const struct node_facts *n)
 {
     if (!n->reached || n->server.schema != SCHEMA_VERSION || schema_age_is_unusable(n->server.schema_age) ||
-        !n->server.writable || n->unusable_error == WORKER_ERROR_OTHER_CLUSTER)
+        !n->server.writable || n->unusable.code == WORKER_ERROR_OTHER_CLUSTER)
         return false;
     if (!n->server.galera)
         return facts->config->standalone;
@@ -45,9 +116,9 @@ bool facts_nodes_are_comparable(const struct node_facts *a, const struct node_fa
            a->catalog.schema.revision == b->catalog.schema.revision;
 }
 
-bool facts_failure_stops_routines(const struct read_failure *failure)
+bool facts_failure_stops_routines(const struct problem *failure)
 {
-    return answer_system_table_broken(failure->error) || failure->error == ER_NO_SUCH_USER;
+    return answer_system_table_broken(failure->code) || failure->code == ER_NO_SUCH_USER;
 }
 
 bool facts_know(const struct check_facts *facts, enum facts_part part)

@@ -1,5 +1,9 @@
 #pragma once
-/* What `check` collects (collect.h) and judges (check.h). Text from the database is sanitised. */
+/*
+ * What `check` collects (collect.h) and judges (check.h). Text from the database is sanitised. The code of a
+ * problem with the database is its error number. The facts own their lists, and each `char *`, which is NULL
+ * if there is no such text.
+ */
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,16 +30,6 @@
 #include "optional/files/review.h"
 #include "report/member_status.h"
 #include "util/unreadable.h"
-
-#define FACTS_VALUES_MAX           48
-#define FACTS_PROVIDER_OPTIONS_MAX 8192
-#define FACTS_GRANTS_MAX           128
-#define FACTS_GRANT_TEXT_MAX       1024
-#define FACTS_TABLES_MAX           64
-#define FACTS_TEXT_MAX             256
-#define FACTS_REMEDY_MAX           512
-
-#define FACTS_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
 
 /* The parts of struct database_facts whose read can fail. No check judges a part that is unknown. */
 enum facts_part {
@@ -71,14 +65,6 @@ struct component_view {
 /* Two views must be steady together for this long: nodes learn of a change at different times. */
 #define STEADY_OVERLAP_MIN_NS (LEASE_NS_PER_S / 4)
 
-/* A read that has failed. */
-struct read_failure {
-    unsigned error;
-    enum answer_stage stage;
-    char text[FACTS_TEXT_MAX]; /* empty: no read has failed */
-};
-
-/* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
 /* On which leases the account may act, as a call has shown. */
 enum lease_access {
     LEASE_ACCESS_UNKNOWN,
@@ -87,32 +73,31 @@ enum lease_access {
     LEASE_ACCESS_DENIED, /* not on this lease */
 };
 
+/* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
 struct catalog_facts {
     bool read; /* false: the node's state did not allow it */
-    struct read_failure schema_failure, grants_failure;
+    struct problem schema_failure, grants_failure;
     struct schema_inventory schema; /* compared with this program's schema */
     char role[64];                  /* the active role; empty: none */
+    char **grants;
     size_t grant_count;
-    char grants[FACTS_GRANTS_MAX][FACTS_GRANT_TEXT_MAX];
     enum lease_access access;
 };
 
 struct node_facts {
     const char *endpoint;
-    bool reached; /* connected, and the session set up */
-    unsigned error;
-    char error_text[FACTS_TEXT_MAX];
+    bool reached;             /* connected, and the session set up */
+    struct problem failure;   /* why not */
+    bool timed_out;           /* at our own limit; a sidecar may wait longer */
     const char *lookup_error; /* it was reached at the last addresses of its name; else NULL */
     struct worker_facts server;
-    struct read_failure unknown; /* the first query that failed */
+    struct problem unknown; /* the first query that failed */
     struct catalog_facts catalog;
     struct connections connections;
-    size_t value_count; /* global variables and status */
-    struct {
-        char name[48], text[112];
-    } values[FACTS_VALUES_MAX];
-    char provider_options[FACTS_PROVIDER_OPTIONS_MAX]; /* wsrep_provider_options */
-    char init_connect[1024];
+    struct node_value {
+        char *name, *text;
+    } *values; /* global variables and status */
+    size_t value_count;
     size_t sample_count;
     struct clock_sample samples[2];
     struct component_view view;
@@ -120,14 +105,13 @@ struct node_facts {
     bool blocked; /* a read has timed out, so @freshness is not valid */
     struct cluster_view survey;
     bool pulse_refused;
-    unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
-    char pulse_error_text[FACTS_TEXT_MAX];
+    struct problem pulse_failure; /* code 0: the survey ran without error, but reported a refusal */
     /*
      * Why no member can lead through this node although it answers: a lease write is not replicated, is
-     * refused or gets no answer (2013), or the node is in another cluster. 0: no such problem, or not tested.
+     * refused or gets no answer (2013), or the node is in another cluster. Code 0: no such problem, or not
+     * tested.
      */
-    unsigned unusable_error;
-    char unusable_reason[FACTS_TEXT_MAX];
+    struct problem unusable;
 };
 
 /* Read through one usable endpoint: the first whose rows are current, if there is one. */
@@ -135,28 +119,27 @@ struct database_facts {
     bool connected;
     const char *endpoint;
     struct worker_facts server;
-    struct read_failure unknown[FACTS_PARTS];
+    struct problem unknown[FACTS_PARTS];
     struct selftest_record selftest;
     bool lease_found;
-    unsigned lease_error; /* error of the lease query; 0: none */
-    char lease_error_text[FACTS_TEXT_MAX];
+    struct problem lease_failure; /* of the lease query; code 0: none */
     struct lease_row row;
     bool pulse_readable;
     struct freshness freshness;
-    struct rows_member *members; /* malloc'ed */
+    struct rows_member *members;
     size_t member_count;
-    bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
+    bool *http_unreachable; /* per member: its HTTP port is unreachable */
     struct lease_summary summary;
     struct sync_summary files;
-    char unproven_fences[FACTS_TEXT_MAX];  /* the members that have passed no forced stop (R33) */
+    char *unproven_fences;                 /* the members that have passed no forced stop (R33) */
     bool cluster_recorded;                 /* the database says which cluster the leases belong to */
     const struct schema_inventory *schema; /* of one node's catalog; NULL: none has it */
     bool tables_read;
-    size_t table_count;
-    struct {
-        char name[64], engine[32];
+    struct table_facts {
+        char *name, *engine;
         bool primary_key;
-    } tables[FACTS_TABLES_MAX];
+    } *tables;
+    size_t table_count;
 };
 
 struct unit_facts {
@@ -185,14 +168,14 @@ struct host_facts {
     bool run_dir_full;                        /* run_dir is too full for the status file */
     bool state_dir_full, state_dir_read_only; /* state_dir, if it is there */
     char log_path[CONFIG_PATH_MAX + 16];      /* the controller's log, with the process hook */
-    char last_output[FACTS_TEXT_MAX];         /* ... and its last line; empty: none */
+    char *last_output;                        /* ... and its last line */
     struct config_changes changes;
     struct problem next_watchdog;                  /* as this build and this configuration would find it */
     bool guardian_executable, launcher_executable; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */
+    struct unit_facts *units;
     size_t unit_count;
-    struct unit_facts units[UNIT_SET_MAX];
     struct shape_problems shape;
     struct copies copies; /* R13.5 */
     struct rival_units rivals;
@@ -206,8 +189,8 @@ struct host_facts {
     struct proxies proxies;
     char running_member[LEASE_NAME_MAX + 1]; /* the sidecar's name, if the host name decides; else empty */
     char boot_member[LEASE_NAME_MAX + 1];    /* the host name after the next boot; empty: unknown */
+    struct trackable *tracked;
     size_t tracked_count;
-    struct trackable tracked[UNIT_SET_MAX];
     bool check_hook_ran; /* only with --hooks */
     struct hook_probe check_hook;
 };
@@ -224,29 +207,29 @@ enum certificate_use {
 struct certificate_facts {
     enum certificate_use use;
     const char *path;
-    char subject[FACTS_TEXT_MAX];
+    char subject[256];
     int64_t expires_s; /* Unix time */
 };
 
-/* Only with the option sync. */
-#define FACTS_HAZARDS_MAX 8
-
 /* A database that file sync would damage. */
 struct hazard_facts {
-    char reason[2 * FACTS_TEXT_MAX], changes[2 * FACTS_TEXT_MAX];
+    char *reason;
+    char **changes; /* flags of enable if @adds_path, else edits of the configuration */
+    size_t change_count;
     bool adds_path;
 };
 
+/* Only with the option sync. */
 struct sync_facts {
     char key_file[2 * CONFIG_PATH_MAX];
-    bool key_forbidden;                  /* to this user */
-    struct problem key_problem;          /* empty: none */
-    enum sync_head_state head;           /* with this host's key; also SYNC_HEAD_NONE if it was not read */
-    char unstored_paths[FACTS_TEXT_MAX]; /* in the option, but not in the head; empty: none known */
-    char unconfigured_paths[FACTS_TEXT_MAX]; /* the reverse */
+    bool key_forbidden;         /* to this user */
+    struct problem key_problem; /* empty: none */
+    enum sync_head_state head;  /* with this host's key; also SYNC_HEAD_NONE if it was not read */
+    char *unstored_paths;       /* in the option, but not in the head, as far as known */
+    char *unconfigured_paths;   /* the reverse */
 
     struct problem seed_problem, search_problem; /* empty: none */
-    struct hazard_facts hazards[FACTS_HAZARDS_MAX];
+    struct hazard_facts *hazards;
     size_t hazard_count;
     struct review access;
 };
@@ -263,8 +246,8 @@ struct check_facts {
     bool password_short;   /* too short for tls_by_password */
     bool connector_old;    /* the same */
     int64_t now_s;         /* Unix time */
+    struct certificate_facts *certificates;
     size_t certificate_count;
-    struct certificate_facts certificates[FACTS_CERTIFICATES_MAX];
 };
 
 // NOLINTBEGIN(bugprone-macro-parentheses): it declares @n
@@ -272,8 +255,15 @@ struct check_facts {
     for (const struct node_facts *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
 // NOLINTEND(bugprone-macro-parentheses)
 
+/* Leaves zeroed facts. */
+void facts_deinit(struct check_facts *facts);
+
+/* Describes a read that has failed, and what to do about that. */
+void facts_set_read_failure(struct problem *ret, unsigned error, enum answer_stage stage, const char *text);
+
 /* A variable or status value of the server; "" if it is unknown. */
 const char *facts_node_value(const struct node_facts *node, const char *name);
+const char *facts_provider_options(const struct node_facts *node); /* that value */
 bool facts_node_value_is(const struct node_facts *node, const char *name, const char *text);
 
 /*
@@ -289,7 +279,7 @@ bool facts_any_node_usable(const struct check_facts *facts);
 bool facts_nodes_are_comparable(const struct node_facts *a, const struct node_facts *b);
 
 /* The error shows that none of our routines can run on that node. */
-bool facts_failure_stops_routines(const struct read_failure *failure);
+bool facts_failure_stops_routines(const struct problem *failure);
 
 bool facts_know(const struct check_facts *facts, enum facts_part part);
 

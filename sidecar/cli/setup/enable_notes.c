@@ -14,8 +14,8 @@
 static bool fails_to_verify_a_node(const struct check_facts *facts)
 {
     FACTS_FOREACH_NODE (n, facts)
-        if (n->error == WORKER_ERROR_OLD_CONNECTOR || n->error == WORKER_ERROR_CLOCK_BEHIND ||
-            n->error == WORKER_ERROR_NO_PROOF)
+        if (n->failure.code == WORKER_ERROR_OLD_CONNECTOR || n->failure.code == WORKER_ERROR_CLOCK_BEHIND ||
+            n->failure.code == WORKER_ERROR_NO_PROOF)
             return true;
     return false;
 }
@@ -37,7 +37,7 @@ static void print_quick_ttl(const struct check_facts *facts, bool can_pulse)
 
 void enable_notes_print(const struct config *c)
 {
-    static struct check_facts facts;
+    _cleanup_(facts_deinit) struct check_facts facts = {};
     _cleanup_(findings_deinit) struct findings findings = {};
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
     const struct collect_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
@@ -57,7 +57,6 @@ void enable_notes_print(const struct config *c)
 
     check_connections(&facts, &findings);
     print_quick_ttl(&facts, can_pulse);
-    facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct check_finding *one = &findings.list[i];
 

@@ -32,14 +32,13 @@ static bool examine(const struct collect_login *login, const struct worker_facts
     bool has_own = false, well = true;
 
     facts_deinit(facts);
-    memset(facts, 0, sizeof *facts);
     findings_deinit(f);
     facts->config = login->config;
     collect_catalogs(login, facts);
     for (struct node_facts *n = facts->nodes; n < facts->nodes + facts->node_count; n++) {
         n->catalog.read &= strcmp(n->server.cluster, own->cluster) == 0;
         has_own |= n->catalog.read && n->server.instance == own->instance;
-        well &= !answer_login_refused(n->error);
+        well &= !answer_login_refused(n->failure.code);
     }
     check_catalogs(facts, has_own, f);
     for (size_t i = 0; i < f->count; i++)
@@ -50,7 +49,7 @@ static bool examine(const struct collect_login *login, const struct worker_facts
 /* NULL: it was checked. */
 static const char *why_unchecked(const struct node_facts *n)
 {
-    const char *errors[] = {n->error_text, n->unknown.text, n->catalog.schema_failure.text,
+    const char *errors[] = {n->failure.text, n->unknown.text, n->catalog.schema_failure.text,
                             n->catalog.grants_failure.text};
 
     for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
@@ -105,7 +104,7 @@ static int print_repairs(const struct findings *f, const char *own_name)
 
 int other_nodes_verify(struct session *admin, const char *password, char *ret_note, size_t size)
 {
-    static struct check_facts facts;
+    _cleanup_(facts_deinit) struct check_facts facts = {};
     _cleanup_(findings_deinit) struct findings findings = {};
     const struct collect_login login = {.config = admin->config, .password = password, .limit_ns = LIMIT_NS};
     const struct worker_facts own = *blocking_facts(admin->db);

@@ -284,7 +284,7 @@ int verb_check(struct session *s)
 {
     const struct cli_options *o = s->options;
     struct config *c = s->config;
-    static struct check_facts facts;
+    _cleanup_(facts_deinit) struct check_facts facts = {};
     _cleanup_(findings_deinit) struct findings f = {};
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
 
@@ -312,6 +312,5 @@ int verb_check(struct session *s)
     collect_facts(o, c, password, &facts);
     explicit_bzero(password, sizeof password);
     check_all(&facts, &f);
-    facts_deinit(&facts);
     return print_result(o, c->name, &f, false);
 }

@@ -17,21 +17,20 @@ static void revoke_grants(const char *text)
 {
     for (size_t i = 0; i < catalog->grant_count; i++)
         if (strstr(catalog->grants[i], text))
-            strcpy(catalog->grants[i], "GRANT USAGE ON *.* TO `x`");
+            catalog->grants[i] = fixture_text("GRANT USAGE ON *.* TO `x`");
 }
 
 /* Replaces text in the provider options of node @i, or of all nodes if @i is negative. */
 static void replace_provider_option(int i, const char *from, const char *to)
 {
     for (size_t n = 0; n < facts.node_count; n++) {
-        char rest[FACTS_PROVIDER_OPTIONS_MAX], *at = strstr(facts.nodes[n].provider_options, from);
+        const char *old = facts_provider_options(&facts.nodes[n]), *at = strstr(old, from);
 
         if (i >= 0 && n != (size_t)i)
             continue;
         assert_non_null(at);
-        snprintf(rest, sizeof rest, "%s", at + strlen(from));
-        snprintf(at, sizeof facts.nodes[n].provider_options - (size_t)(at - facts.nodes[n].provider_options),
-                 "%s%s", to, rest);
+        set_value(&facts.nodes[n], "wsrep_provider_options",
+                  fixture_text("%.*s%s%s", (int)(at - old), old, to, at + strlen(from)));
     }
 }
 
@@ -47,8 +46,8 @@ static void make_node_unreachable(size_t i, unsigned error, const char *text)
 {
     const char *endpoint = facts.nodes[i].endpoint;
 
-    facts.nodes[i] = (struct node_facts){.endpoint = endpoint, .error = error};
-    snprintf(facts.nodes[i].error_text, sizeof facts.nodes[i].error_text, "%s", text);
+    facts.nodes[i] = (struct node_facts){.endpoint = endpoint, .failure.code = error};
+    strcpy(facts.nodes[i].failure.text, text);
 }
 
 static void make_unreachable(unsigned error, const char *text)
@@ -79,7 +78,7 @@ static void set_view(size_t i, uint64_t conf_id, uint64_t size)
 
 FAULT(one_unreachable, make_node_unreachable(1, 2002, "refused"))
 FAULT(all_unreachable, make_unreachable(2002, "refused"))
-FAULT(all_silent, make_unreachable(2013, ""))
+FAULT(all_silent, make_unreachable(CR_SERVER_LOST, WORKER_TIMEOUT_TEXT))
 FAULT(wrong_password, make_unreachable(1045, "Access denied"))
 FAULT(one_endpoint, facts.node_count = 1)
 FAULT(one_cut_off, make_non_primary(0))
@@ -90,14 +89,14 @@ FAULT(wsrep_off, facts.nodes[2].server.galera = false; facts.nodes[2].server.wsr
 /* Writes to node @i are not replicated. */
 static void make_unusable(size_t i, unsigned error)
 {
-    facts.nodes[i].unusable_error = error;
-    strcpy(facts.nodes[i].unusable_reason, "binlog_ignore_db or binlog_do_db leaves it out");
+    facts.nodes[i].unusable.code = error;
+    strcpy(facts.nodes[i].unusable.text, "binlog_ignore_db or binlog_do_db leaves it out");
 }
 
 static void move_to_other_cluster(size_t i)
 {
-    facts.nodes[i].unusable_error = WORKER_ERROR_OTHER_CLUSTER;
-    strcpy(facts.nodes[i].unusable_reason, "this node is in cluster B, but the lease belongs to cluster A");
+    facts.nodes[i].unusable.code = WORKER_ERROR_OTHER_CLUSTER;
+    strcpy(facts.nodes[i].unusable.text, "this node is in cluster B, but the lease belongs to cluster A");
     set_value(&facts.nodes[i], "wsrep_cluster_state_uuid", "B");
 }
 
@@ -141,9 +140,9 @@ FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "10"))
 FAULT(wait_timeout_above_pings, set_value(&facts.nodes[1], "wait_timeout", "30"))
 FAULT(wait_timeout_below_renewals, wait_timeout_above_pings(); config.timing.renew_ns = 40 * LEASE_NS_PER_S)
 FAULT(pxc_without_log, facts.nodes[1].server.server = SERVER_PXC;
-      strcpy(facts.nodes[1].init_connect, "SET NAMES utf8, @@SQL_LOG_BIN:=0"))
-FAULT(harmless_init_connect,
-      strcpy(facts.nodes[1].init_connect, "SET sql_log_bin = 0, foreign_key_checks = 1, @old_wsrep_on = 0"))
+      set_value(&facts.nodes[1], "init_connect", "SET NAMES utf8, @@SQL_LOG_BIN:=0"))
+FAULT(harmless_init_connect, set_value(&facts.nodes[1], "init_connect",
+                                       "SET sql_log_bin = 0, foreign_key_checks = 1, @old_wsrep_on = 0"))
 FAULT(setting_unreadable, set_value(&facts.nodes[1], "binlog_format", ""))
 FAULT(short_ttl, set_ttl(6))
 FAULT(tuned_ttl, set_ttl(6); replace_provider_option(-1, "suspect_timeout = PT5S", "suspect_timeout = PT1S");
@@ -166,7 +165,7 @@ FAULT(times_differ, replace_provider_option(2, "suspect_timeout = PT5S", "suspec
 FAULT(long_peer_timeout, replace_provider_option(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
 FAULT(short_causal_timeout,
       replace_provider_option(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
-FAULT(no_provider, facts.nodes[1].provider_options[0] = '\0')
+FAULT(no_provider, set_value(&facts.nodes[1], "wsrep_provider_options", ""))
 FAULT(clock_offset, facts.nodes[1].samples[0].server_us += 2000900;
       facts.nodes[1].samples[1].server_us += 2000900)
 FAULT(clock_offset_within_error, facts.nodes[1].samples[0].server_us += 2000000;
@@ -176,14 +175,16 @@ FAULT(clock_slow, facts.nodes[1].samples[1].server_us -= 12000)
 FAULT(clock_fast_within_error, facts.nodes[1].samples[1].server_us += 10500)
 FAULT(no_schema, facts.nodes[0].server.schema = WORKER_SCHEMA_NONE)
 FAULT(new_schema, facts.nodes[1].server.schema = SCHEMA_VERSION + 1)
-FAULT(myisam, strcpy(facts.database.tables[1].engine, "MyISAM"))
+FAULT(myisam, facts.database.tables[1].engine = fixture_text("MyISAM"))
 FAULT(no_primary_key, facts.database.tables[1].primary_key = false)
 FAULT(no_lease, facts.database.lease_found = false)
-FAULT(definer_missing, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
-      strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
+FAULT(definer_missing, facts.database.lease_found = false;
+      facts.database.lease_failure.code = ER_NO_SUCH_USER;
+      strcpy(facts.database.lease_failure.text, "The user specified as a definer does not exist"))
 FAULT(tables_not_listed, facts.database.tables_read = false; facts.database.table_count = 0)
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
-FAULT(table_missing, catalog->schema.known = false; strcpy(facts.database.tables[3].name, "foreign_table"))
+FAULT(table_missing, catalog->schema.known = false;
+      facts.database.tables[3].name = fixture_text("foreign_table"))
 FAULT(later_revision, catalog->schema.revision = 99)
 FAULT(no_revision, catalog->schema.known = false)
 FAULT(part_missing, catalog->schema.missing_count = 1; strcpy(catalog->schema.missing, "VIEW leader"))
@@ -239,7 +240,7 @@ FAULT(no_live_member, no_leader(); for (size_t i = 0; i < 3; i++) members[i].see
 FAULT(check_hook_error, no_live_member(); strcpy(facts.host.status.role, "boot");
       strcpy(facts.host.status.why_not, "It stops its controller: exit code 9");
       strcpy(facts.host.status.remedy, "run the check hook by hand"))
-FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon: no such table");
+FAULT(controller_ended, check_hook_error(); facts.host.last_output = fixture_text("cmon: no such table");
       strcpy(facts.host.log_path, "/var/log/cmon.log"))
 FAULT(unhealthy, facts.host.status.unhealthy = true; strcpy(facts.host.status.health_text, "it answered 404"))
 FAULT(not_healthy_yet, unhealthy(); facts.host.status.starting = true)
@@ -247,8 +248,8 @@ FAULT(other_member_in_boot, no_leader(); strcpy(members[1].role, "boot");
       strcpy(members[1].why_not, "exit code 9"))
 static void make_node_refuse(size_t i, unsigned error)
 {
-    facts.nodes[i].unusable_error = error;
-    strcpy(facts.nodes[i].unusable_reason, "has exceeded the 'max_updates_per_hour' resource");
+    facts.nodes[i].unusable.code = error;
+    strcpy(facts.nodes[i].unusable.text, "has exceeded the 'max_updates_per_hour' resource");
 }
 FAULT(limit_used_up, for (size_t i = 0; i < facts.node_count; i++) make_node_refuse(i, 1226))
 FAULT(limit_used_up_on_one, make_node_refuse(1, 1226))
@@ -350,7 +351,7 @@ FAULT(hook_slow, set_check_result("leader", CONTROLLER_RUNNING);
 
 #endif
 FAULT(heavy_node, set_value(&facts.nodes[0], "wsrep_cluster_weight", "4");
-      strstr(facts.nodes[1].provider_options, "pc.weight = 1")[strlen("pc.weight = ")] = '2')
+      replace_provider_option(1, "pc.weight = 1", "pc.weight = 2"))
 FAULT(heavy_node_unseen, facts.node_count = 2; set_value(&facts.nodes[0], "wsrep_cluster_weight", "5"))
 FAULT(weights_unseen, facts.node_count = 1; set_value(&facts.nodes[0], "wsrep_cluster_weight", "5"))
 FAULT(equal_weights, set_value(&facts.nodes[0], "wsrep_cluster_weight", "3"))

@@ -18,6 +18,25 @@ struct findings findings;
 struct rows_member members[3];
 struct catalog_facts *const catalog = &facts.nodes[0].catalog;
 
+/* The lists of the facts. They are not on the heap, so that a test may overwrite any part of the facts. */
+static struct node_value values_of_node[3][48];
+static char *grants[64];
+static struct table_facts tables[7];
+static struct unit_facts unit;
+static char **texts;
+static size_t text_count;
+
+char *fixture_text(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    char *text = heap_vformat(format, args);
+
+    va_end(args);
+    return *HEAP_ADD(texts, text_count) = text;
+}
+
 void set_value(struct node_facts *n, const char *name, const char *text)
 {
     size_t i = 0;
@@ -26,8 +45,8 @@ void set_value(struct node_facts *n, const char *name, const char *text)
         i++;
     if (i == n->value_count)
         n->value_count++;
-    snprintf(n->values[i].name, sizeof n->values[i].name, "%s", name);
-    snprintf(n->values[i].text, sizeof n->values[i].text, "%s", text);
+    n->values = values_of_node[n - facts.nodes];
+    n->values[i] = (struct node_value){fixture_text("%s", name), fixture_text("%s", text)};
 }
 
 static void healthy_node(size_t i)
@@ -38,6 +57,7 @@ static void healthy_node(size_t i)
                                             {"wsrep_cluster_size", "3"},
                                             {"wsrep_provider_version", "26.4.23"},
                                             {"wsrep_local_state_comment", "Synced"},
+                                            {"wsrep_provider_options", PROVIDER},
                                             {"wsrep_ready", "ON"},
                                             {"wsrep_reject_queries", "NONE"},
                                             {"wsrep_desync", "OFF"},
@@ -58,7 +78,7 @@ static void healthy_node(size_t i)
                    .schema = SCHEMA_VERSION,
                    .cluster_status = "Primary",
                    .version = "10.11.14-MariaDB"},
-        .provider_options = PROVIDER,
+
         .view = {true, 5, 3, 1000000000, 2000000000},
         .sample_count = 2,
         .samples = {{1000000000, 1001000000, 5000000, 5000400}, {2000000000, 2001000000, 6000000, 6000300}}};
@@ -107,7 +127,8 @@ static const char *const previous_grants[] = {
 
 void add_grant(const char *text)
 {
-    snprintf(catalog->grants[catalog->grant_count++], FACTS_GRANT_TEXT_MAX, "%s", text);
+    catalog->grants = grants;
+    grants[catalog->grant_count++] = fixture_text("%s", text);
 }
 
 void use_previous_schema(void)
@@ -120,6 +141,11 @@ void use_previous_schema(void)
 
 static void healthy_database(void)
 {
+    static const char *const names[] = {"lease",  "member",         "request", "event",
+                                        "writer", "schema_version", "cluster"};
+
+    for (size_t i = 0; i < 7; i++)
+        tables[i] = (struct table_facts){fixture_text("%s", names[i]), fixture_text("InnoDB"), true};
     facts.database = (struct database_facts){.connected = true,
                                              .endpoint = "unix:/s",
                                              .lease_found = true,
@@ -135,13 +161,7 @@ static void healthy_database(void)
                                              .schema = &catalog->schema,
                                              .tables_read = true,
                                              .table_count = 7,
-                                             .tables = {{"lease", "InnoDB", true},
-                                                        {"member", "InnoDB", true},
-                                                        {"request", "InnoDB", true},
-                                                        {"event", "InnoDB", true},
-                                                        {"writer", "InnoDB", true},
-                                                        {"schema_version", "InnoDB", true},
-                                                        {"cluster", "InnoDB", true}}};
+                                             .tables = tables};
     *catalog = (struct catalog_facts){.read = true, .schema.known = true, .access = LEASE_ACCESS_CONFINED};
     add_grant("GRANT USAGE ON *.* TO `sidecar`@`localhost`");
     add_grant("GRANT SELECT, REFERENCES, EXECUTE ON `galera_lease`.* TO `sidecar`@`localhost`");
@@ -168,6 +188,10 @@ void fixture_reset(void)
     strcpy(config.address, "10.0.0.1");
     strcpy(config.check, "/hooks/check");
     memset(&facts, 0, sizeof facts);
+    memset(&unit, 0, sizeof unit);
+    heap_free_texts(texts, text_count);
+    texts = NULL;
+    text_count = 0;
     findings_deinit(&findings);
     facts.config = &config;
     facts.node_count = 3;
@@ -180,6 +204,7 @@ void fixture_reset(void)
         .status = {.exists = true, .fresh = true, .role = "leader", .pid = 77, .guardian_up = true},
         .guardian_executable = true,
         .launcher_executable = true,
+        .units = &unit,
         .libexec_dir = "/libexec"};
 }
 

@@ -19,6 +19,8 @@ extern struct rows_member members[3];
 
 /* Resets all of the above to the healthy state. */
 void fixture_reset(void);
+/* A text for the facts. It lasts until the next reset. */
+[[gnu::format(printf, 1, 2)]] char *fixture_text(const char *format, ...);
 /* Sets the server variable @name of node @n. */
 void set_value(struct node_facts *n, const char *name, const char *text);
 /* One more line of SHOW GRANTS. */

@@ -23,17 +23,18 @@ static void test_recommended_times_pass_the_check(void **state)
             assert_true(s < 4);
             continue;
         }
-        snprintf(facts.nodes[0].provider_options, sizeof facts.nodes[0].provider_options,
-                 "%s;gmcast.peer_timeout = PT1S; pc.ignore_quorum = false; pc.ignore_sb = false; "
-                 "repl.causal_read_timeout = PT30S; repl.commit_order = 3; ",
-                 options);
-        strcpy(facts.nodes[1].provider_options, facts.nodes[0].provider_options);
-        strcpy(facts.nodes[2].provider_options, facts.nodes[0].provider_options);
+        const char *all =
+            fixture_text("%s;gmcast.peer_timeout = PT1S; pc.ignore_quorum = false; pc.ignore_sb = false; "
+                         "repl.causal_read_timeout = PT30S; repl.commit_order = 3; ",
+                         options);
+
+        for (size_t i = 0; i < facts.node_count; i++)
+            set_value(&facts.nodes[i], "wsrep_provider_options", all);
         check_times(&facts, &findings);
         if (findings_worst_level(&findings) != FINDING_OK)
             print_findings();
         assert_int_equal(findings_worst_level(&findings), FINDING_OK);
-        assert_true(check_node_death_stall_ns(facts.nodes[0].provider_options, &stall));
+        assert_true(check_node_death_stall_ns(all, &stall));
         assert_in_range(check_ttl_needed_s(&config, stall), 1, s);
         assert_true(provider_get_value(options, "evs.suspect_timeout", value, sizeof value));
     }

@@ -29,7 +29,7 @@ static void test_stall_with_pulses_is_one_warning(void **state)
 {
     (void)state;
     simulate_stall(EVIDENCE_PULSE);
-    facts.nodes[0].unusable_error = CR_SERVER_LOST;
+    facts.nodes[0].unusable.code = CR_SERVER_LOST;
     facts.host.status.unhealthy = true;
     strcpy(facts.host.status.health_text, "no answer");
     assert_int_equal(finding_level_for("writes are stalled; node1 keeps leading"), FINDING_WARN);
@@ -138,7 +138,8 @@ static void test_port_of_replication_is_not_advised(void **state)
 {
     (void)state;
     fixture_reset();
-    strcat(facts.nodes[0].provider_options, "; base_port = 4567");
+    set_value(&facts.nodes[0], "wsrep_provider_options",
+              fixture_text("%s; base_port = 4567", facts_provider_options(&facts.nodes[0])));
     survey("10.0.0.1:0,10.0.0.2:0,10.0.0.3:0,10.0.0.4:4567", 4);
     assert_no_warning("reaches 3 of", "wsrep_node_incoming_address");
 }
@@ -198,7 +199,7 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     strcpy(members[1].role, "ended");
     assert_unprotected("last heartbeat", "forget --member node2");
     facts.nodes[1].pulse_refused = true;
-    facts.nodes[1].pulse_error = ER_TABLEACCESS_DENIED_ERROR;
+    facts.nodes[1].pulse_failure.code = ER_TABLEACCESS_DENIED_ERROR;
     assert_unprotected("refuses pulses", "galera-lease init");
     facts.database.freshness.evidence = EVIDENCE_RENEWAL;
     assert_unprotected("not ready to pulse", "leader's host");
@@ -214,7 +215,7 @@ static void time_out(struct node_facts *n)
     *n = (struct node_facts){.endpoint = n->endpoint,
                              .reached = true,
                              .server = n->server,
-                             .unknown = {CR_SERVER_LOST, ANSWER_STAGE_READ, WORKER_TIMEOUT_TEXT}};
+                             .unknown = {WORKER_TIMEOUT_TEXT, "run check again", CR_SERVER_LOST}};
 }
 
 static void test_timeout_proves_nothing_about_a_node(void **state)
@@ -248,7 +249,7 @@ static void test_setting_is_blamed_only_if_it_was_read(void **state)
 
 static void test_timeout_proves_nothing_about_the_database(void **state)
 {
-    const struct read_failure timeout = {CR_SERVER_LOST, ANSWER_STAGE_READ, WORKER_TIMEOUT_TEXT};
+    const struct problem timeout = {WORKER_TIMEOUT_TEXT, "run check again", CR_SERVER_LOST};
     (void)state;
 
     fixture_reset();
@@ -260,7 +261,8 @@ static void test_timeout_proves_nothing_about_the_database(void **state)
     fixture_reset();
     facts.database = (struct database_facts){.unknown[FACTS_PART_CONNECTION] = timeout};
     assert_int_equal(finding_level_for("no endpoint is usable"), FINDING_LEVELS);
-    facts.nodes[1] = (struct node_facts){.endpoint = "db2", .error_text = WORKER_TIMEOUT_TEXT};
+    facts.nodes[1] =
+        (struct node_facts){.endpoint = "db2", .failure.text = WORKER_TIMEOUT_TEXT, .timed_out = true};
     assert_int_equal(finding_level_for("may be unable to use it"), FINDING_WARN);
 
     fixture_reset();
