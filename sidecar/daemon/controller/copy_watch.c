@@ -170,6 +170,7 @@ static void start_pass(struct copy_watch *w)
                                    .is_lazy = true};
 
     w->ticks = 0;
+    w->is_due = false;
     w->search.may_be_untracked = may_be_untracked(w);
     w->to_store = w->acknowledged;
     w->acknowledged.count = 0;
@@ -190,12 +191,13 @@ void copy_watch_tick(struct copy_watch *w)
     if (w->work && w->ticks == HANG_TICKS)
         condition_set(w->ctx, CONDITION_COPY_SEARCH, "the search hangs",
                       "look for a process, a mount or a name service that hangs on that host");
-    if (!w->work && w->ticks >= TICKS_PER_PASS)
+    if (!w->work && (w->is_due || w->ticks >= TICKS_PER_PASS))
         start_pass(w);
 }
 
 void copy_watch_search_now(struct copy_watch *w)
 {
+    w->is_due = true;
     if (is_wanted(w) && !w->work)
         start_pass(w);
 }

@@ -40,6 +40,7 @@ struct copy_watch {
 
     struct work *work;
     unsigned ticks; /* seconds since the last search began */
+    bool is_due;    /* a search was asked for while one ran */
     bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
     struct copies reported;
     struct copy_suspect suspects[COPIES_MAX];
@@ -56,8 +57,8 @@ void copy_watch_init(struct copy_watch *watch, bool adopts);
 void copy_watch_tick(struct copy_watch *watch);
 
 /*
- * Starts a search now, unless one runs. Call when the lease's holder has published a new executable or new
- * arguments of its daemon (R32.10).
+ * Starts a search now, or soon after the one that runs. Call when the lease's holder has published a new
+ * executable or new arguments of its daemon (R32.10).
  */
 void copy_watch_search_now(struct copy_watch *watch);
 

@@ -9,6 +9,8 @@
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
 
+#define RETRY_TICKS 5
+
 /* ---------------------------------------------------------------- health URL */
 
 struct probe_context {
@@ -96,6 +98,16 @@ void monitors_update_epoch(struct monitors *m)
         m->grace_until_ns = 0;
 }
 
+static void start_health(struct monitors *m)
+{
+    pollers_start(&m->health, m->ctx, "health",
+                  &(struct work_spec){.run = poll_health,
+                                      .task = m,
+                                      .on_report = on_health,
+                                      .userdata = m,
+                                      .report_size = sizeof m->last_health});
+}
+
 /*
  * After a reload, failures of health_url are ignored for start_timeout, as after a start (R9). So a typo in
  * the new options does not restart a good controller at once.
@@ -108,12 +120,7 @@ void monitors_reload_health(struct monitors *m)
     work_cancel(&m->health);
     m->last_health = (struct health_answer){};
     if (m->ctx->config->health_url[0])
-        pollers_start(&m->health, m->ctx, "health",
-                      &(struct work_spec){.run = poll_health,
-                                          .task = m,
-                                          .on_report = on_health,
-                                          .userdata = m,
-                                          .report_size = sizeof m->last_health});
+        start_health(m);
     if (m->ctx->lease->role != LEASE_LEADER || m->ctx->lease->startup.active)
         return;
     m->grace_until_ns = clocks_boot_ns() + m->ctx->config->start_timeout_ns;
@@ -197,6 +204,16 @@ void monitors_set_drift(struct monitors *m, const char *drift)
                  m->ctx->config->name, m->ctx->config->member);
 }
 
+static void start_drift(struct monitors *m)
+{
+    pollers_start(&m->drift, m->ctx, "files",
+                  &(struct work_spec){.run = poll_drift,
+                                      .task = m,
+                                      .on_report = on_drift_digest,
+                                      .userdata = m,
+                                      .report_size = sizeof m->digest});
+}
+
 void monitors_reload_drift(struct monitors *m)
 {
     bool has_compared = m->drift;
@@ -204,12 +221,7 @@ void monitors_reload_drift(struct monitors *m)
     if (!has_compared && m->ctx->config->drift_paths.count == 0)
         return;
     work_cancel(&m->drift);
-    pollers_start(&m->drift, m->ctx, "files",
-                  &(struct work_spec){.run = poll_drift,
-                                      .task = m,
-                                      .on_report = on_drift_digest,
-                                      .userdata = m,
-                                      .report_size = sizeof m->digest});
+    start_drift(m);
     if (!has_compared || !m->drift)
         strcpy(m->digest, DRIFT_UNREAD);
 }
@@ -220,6 +232,16 @@ void monitors_start(struct monitors *m)
 {
     monitors_reload_health(m);
     monitors_reload_drift(m);
+}
+
+void monitors_supervise(struct monitors *m)
+{
+    if (++m->ticks % RETRY_TICKS != 0)
+        return;
+    if (!m->health && m->ctx->config->health_url[0])
+        start_health(m);
+    if (!m->drift && m->digest[0])
+        start_drift(m);
 }
 
 void monitors_end(struct monitors *m)

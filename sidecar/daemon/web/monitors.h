@@ -28,12 +28,17 @@ struct monitors {
     struct work *drift;                /* NULL: no files have been compared */
     char digest[DRIFT_DIGEST_MAX + 1]; /* of the files, as published; "": none are compared */
     char drift_list[256];              /* the files that differ from the leader's; "": none */
+
+    unsigned ticks;
 };
 
 void monitors_start(struct monitors *monitors);
 void monitors_reload_health(struct monitors *monitors);
 void monitors_reload_drift(struct monitors *monitors);
 void monitors_end(struct monitors *monitors);
+
+/* Call once a second. Retries a poller that got no thread. */
+void monitors_supervise(struct monitors *monitors);
 
 /* Call after each step of the core. Tells the pollers whether this member leads. */
 void monitors_update_epoch(struct monitors *monitors);
