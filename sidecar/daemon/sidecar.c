@@ -314,6 +314,7 @@ static void on_tick(void *userdata)
     timers_tick(&sc->timers);
     fitness_update_endpoint(&sc->fitness);
     status_post_with_details(&sc->status);
+    monitors_supervise(&sc->monitors);
     http_child_supervise(&sc->http_child);
     sync_child_supervise(&sc->sync);
     if (confinement_restart_is_due(&sc->ctx, sync_child_status(&sc->sync), reload_wants_restart(&sc->reload)))
