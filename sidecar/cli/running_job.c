@@ -83,6 +83,7 @@ int running_job_respect(struct session *s)
                  "which is %s, it is killed, and not repeated\n"
                  "to wait for its end first, add --after-job",
                  job.timer.job, job.member, began, FORMAT_DURATION(c->stop_timeout_ns));
+    blocking_disconnect(s->db); /* the answer may take hours */
     if (terminal_may_ask(o) && !terminal_confirm("Go on?"))
         return output_fail(CLI_FAILED, "not confirmed. No request was written");
     return CLI_OK;

@@ -1,10 +1,12 @@
 #include "cli/session_wait.h"
 
+#include "database/link/answer.h"
 #include "util/macro.h"
 
 #define PAUSE_MIN_NS  (10 * NS_PER_MS)
-#define PAUSE_DIVISOR 8 /* a pause adds at most this part to the time that was waited */
-#define LOOK_DIVISOR  3 /* a look gets this part of the time left */
+#define PAUSE_DIVISOR 8        /* a pause adds at most this part to the time that was waited */
+#define RETRY_MAX_NS  NS_PER_S /* the pause grows with each failure */
+#define LOOK_DIVISOR  3        /* a look gets this part of the time left */
 #define LOOK_MIN_NS   NS_PER_S
 #define LOOK_MAX_NS   (10 * NS_PER_S)
 #define GRACE_MIN_NS  (500 * NS_PER_MS)
@@ -18,7 +20,9 @@ static uint64_t time_left_ns(const struct session_wait *w, uint64_t until_ns)
 static void begin_look(struct session_wait *w)
 {
     struct session *s = w->session;
-    uint64_t left_ns = time_left_ns(w, min_u64(w->until_ns, UINT64_MAX / 2));
+    /* A short wait inside a longer verb must not give up on a slow node sooner than the verb would. */
+    uint64_t left_ns =
+        max_u64(time_left_ns(w, min_u64(w->until_ns, UINT64_MAX / 2)), clocks_until_ns(w->outer_until_ns));
     uint64_t share_ns = max_u64(LOOK_MIN_NS, min_u64(left_ns / LOOK_DIVISOR, LOOK_MAX_NS));
 
     if (w->watch_ns != 0) /* a look that times out would cost the whole watch */
@@ -33,6 +37,8 @@ static bool may_retry(const struct session_wait *w, uint64_t now_ns)
     const struct session *s = w->session;
 
     if (s->use == SESSION_ADMIN || blocking_error(s->db)->of_write)
+        return false;
+    if (answer_login_refused(blocking_error(s->db)->error)) /* more tries could block the sidecars' account */
         return false;
     if (w->watch_ns != 0)
         return w->failures < s->config->endpoint_count;
@@ -65,7 +71,7 @@ bool session_wait_next(struct session_wait *w)
         w->is_first = true;
         if (w->watch_ns != 0)
             w->until_ns = UINT64_MAX;
-        pause_ns = w->step_ns;
+        pause_ns = min_u64(w->failures * w->step_ns, RETRY_MAX_NS);
     } else {
         if (w->watch_ns != 0 && w->is_first)
             w->until_ns = now_ns + w->watch_ns;

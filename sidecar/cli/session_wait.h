@@ -8,8 +8,8 @@
  *     return session_require_reads(s, "cannot read the members") ?: CLI_TIMEOUT;
  *
  * After a failed read, the next look has a new connection, if possible to another endpoint. The wait ends at
- * its deadline, after a failed write, or once reads have failed for the session's whole time limit. The
- * failure of its last look stays kept.
+ * its deadline, after a failed write or a refused login, or once reads have failed for the session's whole
+ * time limit. The failure of its last look stays kept.
  *
  * Each look has a time limit of its own, so that a silent node leaves time for another one. The first looks
  * follow each other quickly. After the loop, the connection has its earlier deadline again, or a short time

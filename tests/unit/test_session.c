@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <mysqld_error.h>
 
 #include "cli/session_wait.h"
 #include "util/macro.h"
@@ -182,10 +183,10 @@ static void test_endless_wait_gives_up_if_reads_keep_failing(void **state)
     uint64_t began_ns = now_ns;
 
     SESSION_WAIT (wait, s, UINT64_MAX, STEP_NS) {
-        assert_true(now_ns - began_ns <= s->limit_ns);
+        assert_true(now_ns - began_ns <= s->limit_ns + NS_PER_S);
         fail_read(s);
     }
-    assert_int_equal(now_ns - began_ns, s->limit_ns);
+    assert_true(now_ns - began_ns >= s->limit_ns);
     assert_true(blocking_has_failed(s->db));
 }
 
@@ -200,6 +201,26 @@ static void test_wait_repeats_no_write(void **state)
     }
     assert_int_equal(looks, 1);
     assert_true(blocking_has_failed(s->db));
+}
+
+static void test_wait_repeats_no_refused_login(void **state)
+{
+    struct session *s = *state;
+
+    SESSION_WAIT (wait, s, now_ns + NS_PER_S, STEP_NS)
+        blocking_keep_error(
+            s->db, &(struct blocking_error){.result = BLOCKING_UNREACHABLE, .error = ER_ACCESS_DENIED_ERROR});
+    assert_string_equal(logins, "a");
+}
+
+static void test_short_wait_has_patience_with_a_slow_node(void **state)
+{
+    struct session *s = *state;
+
+    blocking_set_timeout(s->db, 30 * NS_PER_S);
+    SESSION_WAIT (wait, s, now_ns + NS_PER_S, STEP_NS)
+        assert_true(blocking_time_left_ns(s->db) > 9 * NS_PER_S);
+    assert_int_equal(blocking_time_left_ns(s->db), 29 * NS_PER_S);
 }
 
 static void test_wait_keeps_an_earlier_failure(void **state)
@@ -254,6 +275,8 @@ int main(void)
         TEST(test_failed_look_moves_to_the_next_endpoint),
         TEST(test_endless_wait_gives_up_if_reads_keep_failing),
         TEST(test_wait_repeats_no_write),
+        TEST(test_wait_repeats_no_refused_login),
+        TEST(test_short_wait_has_patience_with_a_slow_node),
         TEST(test_wait_keeps_an_earlier_failure),
         TEST(test_watch_begins_anew_after_a_failed_look),
         TEST(test_watch_that_keeps_failing_proves_nothing),

@@ -266,7 +266,12 @@ static bool look_at_files(struct files *f)
     struct blocking_error error = {.result = BLOCKING_FAILED};
     struct problem problem;
 
-    if (store_read(&f->store, true, &problem) == SYNC_OK)
+    snprintf(error.endpoint, sizeof error.endpoint, "%s", blocking_endpoint(f->store.db));
+    f->store.limit_ns = blocking_time_left_ns(f->store.db); /* of this look */
+    enum sync_result r = store_read(&f->store, true, &problem);
+
+    f->store.limit_ns = f->session.limit_ns;
+    if (r == SYNC_OK)
         return true;
     f->store.broken = false; /* the wait replaces the connection */
     utf8_copy(error.text, sizeof error.text, problem.text);

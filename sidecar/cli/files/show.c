@@ -141,6 +141,7 @@ static int read_views(const struct files *f, json_t *overview, struct lease_row 
         r = read_rows(s, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
         r = read_cost(s, ret_row, overview);
+    blocking_disconnect(s->db);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));
     json_object_update(overview, json_array_get(heads, 0));
     json_object_set(overview, "snapshots", snapshots);

@@ -104,6 +104,7 @@ static int decide(struct disable *d, bool *ret_look_again)
                                         f->forgotten_holder == LIVENESS_UNKNOWN);
 
     *ret_look_again = read_failed || f->forgotten_holder == LIVENESS_ALIVE;
+    blocking_disconnect(s->db);
     d->departure = departure_decide(f);
     if (d->departure == DEPARTURE_LAST_MEMBER && d->retire_failed)
         d->departure = DEPARTURE_OTHER_MAY_LEAD;
@@ -311,6 +312,7 @@ static int confirm_loss(struct disable *d)
         return CLI_OK;
     enum liveness successor = find_successor(d);
 
+    blocking_disconnect(d->session->db);
     d->ends_service = successor == LIVENESS_NONE_ALIVE;
     printf("Note: this member leads, so disable %s here\n",
            config_is_address_only(c)  ? "removes the floating IP"

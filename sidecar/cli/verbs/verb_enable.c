@@ -497,6 +497,7 @@ static void print_result(const struct enable *e, bool changed)
                                          .is_first_host = e->is_first_host,
                                          .started_sidecar = !e->service.running};
 
+    blocking_disconnect(e->session->db);
     if (e->is_first_host && e->options.dry_run)
         enable_notes_print_planned(e->config);
     else

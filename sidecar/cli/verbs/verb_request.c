@@ -221,7 +221,8 @@ static int send_request(struct session *s, struct blocking_request_args *request
         return r;
     if (!o->all && action_specs[request->action].hands_over) {
         successor_await_candidate(s, &row);
-        session_require_reads(s, "warning: cannot tell whether another member can lead");
+        if (session_require_reads(s, "warning: cannot tell whether another member can lead") != CLI_OK)
+            session_resume(s, blocking_time_left_ns(s->db) / 2, blocking_time_left_ns(s->db) / 2);
     }
     if (blocking_submit_request(s->db, request, ret_request) == BLOCKING_OK)
         return CLI_OK;

@@ -152,10 +152,9 @@ static void repeat_call_if_needed(struct block_job *job)
 
     if (job->has_repeated || !holder_fails_rehearsal(&job->latest))
         return;
-    /* The stop is stored already, so a failure only makes us wait in vain. */
     job->has_repeated = blocking_call_on_lease(s->db, job->verb, s->config->name, s->options->reason,
-                                               &changed) == BLOCKING_OK ||
-                        blocking_take_error(s->db).outcome != LEASE_RESULT_REFUSED;
+                                               &changed) == BLOCKING_OK;
+    blocking_take_error(s->db); /* the next look shows whether the call is still needed */
 }
 
 /* Waits for the release (R6). False: the holder has been silent for a whole ttl. */
@@ -216,6 +215,14 @@ static void read_outcome(struct block_job *job)
     struct session *s = job->session;
 
     SESSION_WAIT (wait, s, clocks_boot_ns() + OUTCOME_LAG_NS, POLL_NS) {
+        struct lease_row row;
+        bool found;
+
+        blocking_set_timeout(s->db, READ_MAX_NS);
+        /* Another node must first have applied this stop, or it would show no request. */
+        if (wait.failures > 0 &&
+            blocking_read_lease(s->db, true, s->config->name, &row, &found) != BLOCKING_OK)
+            continue;
         _cleanup_(table_freep) struct table *t =
             blocking_query_or_null(s->db, STOP_OUTCOME_SQL, s->config->name);
 
