@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
-#include "util/strbuf.h"
+#include "util/heap.h"
 
 void config_path_find_default(char ret[CONFIG_PATH_MAX])
 {
@@ -27,7 +27,8 @@ static int find_configs(glob_t *ret)
 void config_path_print_missing(const char *verb)
 {
     _cleanup_(globfree) glob_t found = {};
-    char names[768] = "", name[CONFIG_PATH_MAX];
+    _cleanup_(freep) char *names = NULL;
+    char name[CONFIG_PATH_MAX];
     int r = find_configs(&found);
 
     if (r == GLOB_NOMATCH) {
@@ -37,9 +38,9 @@ void config_path_print_missing(const char *verb)
     }
     for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
         if (advice_lease_of_config(found.gl_pathv[i], name, sizeof name))
-            strbuf_append_item(names, sizeof names, name);
+            heap_append_item(&names, name);
     output_message(verb, "which lease? give --config FILE or --lease NAME. %s%s",
-                   r == 0 ? "This host has: " : ADVICE_CONFIG_DIR " cannot be read", names);
+                   r == 0 ? "This host has: " : ADVICE_CONFIG_DIR " cannot be read", names ?: "");
 }
 
 bool config_path_is_of_new_lease(const struct cli_options *o, char ret_name[CONFIG_PATH_MAX])

@@ -26,7 +26,6 @@
 #define CONFIG_UNITS_MAX     64
 #define CONFIG_UNITS_SIZE    4096
 #define CONFIG_OPTIONS_MAX   96
-#define CONFIG_MESSAGE_SIZE  768
 
 /* Where an option's value was read. */
 struct config_origin {

@@ -95,9 +95,9 @@ static void fill_own_member(const struct view *v, struct rows_member *m)
 
     snprintf(m->member.name, sizeof m->member.name, "%s", v->constants.member);
     snprintf(m->role, sizeof m->role, "%s", lease_role_name(v->role));
-    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
+    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not.text);
     snprintf(m->sidecar, sizeof m->sidecar, "%s", v->constants.version);
-    m->reason = d->reason;
+    m->reason = d->why_not.code;
     snprintf(m->detail.conditions, sizeof m->detail.conditions, "%s", d->conditions);
     m->member.epoch_seen = v->epoch_seen;
     m->seen_ms = 0;

@@ -44,8 +44,8 @@ struct view_constants {
 struct view_watchdog {
     bool configured, armed;
     char device[VIEW_TEXT_MAX];
-    char fault_name[16], fault[VIEW_TEXT_MAX]; /* one word, and a sentence; empty: none */
-    char remedy[VIEW_LONG_TEXT_MAX];           /* the times or the driver that would fit */
+    char fault_name[16];  /* one word; empty: none */
+    struct problem fault; /* its remedy names the times or the driver that would fit */
 };
 
 struct view_reload {
@@ -71,7 +71,7 @@ struct view_floating_ips {
         char address[48], interface[16]; /* the interface is empty if none fits */
         bool present;
     } list[VIEW_FLOATING_IPS_MAX];
-    char problem[VIEW_TEXT_MAX], remedy[VIEW_TEXT_MAX];
+    struct problem problem;
 };
 
 struct view_receiver {
@@ -83,12 +83,11 @@ struct view_receiver {
 struct view_details {
     int64_t written_s; /* wall time; 0: not collected yet */
     bool starting, name_confirmed;
-    enum rows_reason reason;        /* the reason code in this member's heartbeat */
     struct member_start last_start; /* in this run of the sidecar */
     uint32_t rank;
     uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
-    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX]; /* see daemon/status/why_not.h */
+    struct problem why_not; /* see daemon/status/why_not.h */
     char conditions[CONDITIONS_JSON_SIZE];
     char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];
     int64_t last_error_at_s;

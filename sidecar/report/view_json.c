@@ -209,7 +209,8 @@ static json_t *floating_ips_json(const struct view_floating_ips *f)
     for (const struct view_floating_ip *ip = f->list; ip < f->list + f->count; ip++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:b}", "address", ip->address, "interface",
                                               ip->interface, "present", ip->present));
-    return json_pack("{s:o, s:s, s:s}", "addresses", list, "problem", f->problem, "remedy", f->remedy);
+    return json_pack("{s:o, s:s, s:s}", "addresses", list, "problem", f->problem.text, "remedy",
+                     f->problem.remedy);
 }
 
 static void add_optional_fields(const struct view *v, json_t *o)
@@ -236,12 +237,12 @@ static void add_optional_fields(const struct view *v, json_t *o)
         json_object_set_new(o, "sync", sync_json(v));
     if (d->failback.state != VIEW_FAILBACK_OFF)
         json_object_set_new(o, "failback", failback_json(&d->failback));
-    if (d->floating_ips.count > 0 || d->floating_ips.problem[0])
+    if (d->floating_ips.count > 0 || d->floating_ips.problem.text[0])
         json_object_set_new(o, "floating_ip", floating_ips_json(&d->floating_ips));
     if (w->configured)
         json_object_set_new(o, "watchdog",
                             json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",
-                                      w->fault, "advice", w->remedy));
+                                      w->fault.text, "advice", w->fault.remedy));
 }
 
 /* False: the field "holder" may be outdated, because this member has no recent read of the lease row. */
@@ -264,7 +265,7 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "written", json_integer(d->written_s));
     json_object_set_new(o, "role", json_string(lease_role_name(v->role)));
     json_object_set_new(o, "reason", json_string(lease_reason_name(v->reason)));
-    json_object_set_new(o, "why_not_leader", json_string(d->why_not));
+    json_object_set_new(o, "why_not_leader", json_string(d->why_not.text));
     json_object_set_new(o, "epoch", u64_json(v->epoch));
     json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
     json_object_set_new(o, "hold_left_ms", ms_json(v->hold_left_ns));
@@ -282,7 +283,7 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "containment", json_string(v->constants.has_cgroups ? "cgroup" : "session"));
     json_object_set_new(o, "receivers", receivers_json(d));
     json_object_set_new(o, "reload", reload_json(&d->reload));
-    json_object_set_new(o, "action", json_string(d->remedy));
+    json_object_set_new(o, "action", json_string(d->why_not.remedy));
     json_object_set_new(o, "starting", json_boolean(d->starting));
     json_object_set_new(o, "name_confirmed", json_boolean(d->name_confirmed));
     json_object_set_new(o, "rank", u64_json(d->rank));

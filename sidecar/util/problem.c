@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
+#include "util/utf8.h"
 
 #define FORMAT_SIZE_MAX 2048
 #define REMEDY_LABEL    "      do: "
@@ -45,6 +46,15 @@ bool problem_set(struct problem *problem, const char *message, ...)
     problem_vset(problem, message, args);
     va_end(args);
     return true;
+}
+
+struct problem problem_printable(const struct problem *problem)
+{
+    struct problem copy = *problem;
+
+    utf8_sanitise(copy.text);
+    utf8_sanitise(copy.remedy);
+    return copy;
 }
 
 void problems_deinit(struct problems *problems)

@@ -34,6 +34,9 @@ void problems_deinit(struct problems *problems);
 [[gnu::format(printf, 2, 3)]] bool problem_set(struct problem *problem, const char *message, ...);
 [[gnu::format(printf, 2, 0)]] void problem_vset(struct problem *problem, const char *message, va_list args);
 
+/* A copy with sanitised texts (util/utf8.h). */
+struct problem problem_printable(const struct problem *problem);
+
 /* How many bytes the text of @message has, without the remedy. */
 [[gnu::format(printf, 1, 0)]] size_t problem_text_length(const char *message, va_list args);
 

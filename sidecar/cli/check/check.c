@@ -134,7 +134,7 @@ static void check_member(const struct check_facts *facts, const struct rows_memb
 /* Shows the controller's last line of output. It may have secrets, so only `check` on this host shows it. */
 static void show_last_output(const struct host_facts *h, struct findings *f)
 {
-    if (h->status.fresh && h->status.why_not[0] && h->last_output)
+    if (h->status.fresh && h->status.why_not.text[0] && h->last_output)
         findings_add(
             f, FINDING_WARN, "members", NULL,
             FORMAT(sizeof h->log_path + 64, "read %s if the controller should run here", h->log_path),

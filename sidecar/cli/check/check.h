@@ -52,9 +52,10 @@ size_t check_stall_setup(const struct check_facts *facts, struct findings *f);
 
 void check_quick_ttl(const struct check_facts *facts, struct findings *f);
 
-/* For enable: the times that the quick ttl gives, and why this host could not use it (NULL: it could). */
-void check_describe_quick_ttl(const struct check_facts *facts, char *buf, size_t size);
-/* @can_pulse: check_stall_setup() has no warning. */
+/* For enable: the times that the quick ttl gives. The caller frees that text. */
+char *check_describe_quick_ttl(const struct check_facts *facts);
+
+/* Why this host could not use it; NULL: it could. @can_pulse: check_stall_setup() has no warning. */
 const char *check_quick_ttl_obstacle(const struct check_facts *facts, bool can_pulse);
 
 /* All of the above. */

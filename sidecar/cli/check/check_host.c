@@ -56,7 +56,8 @@ static void add_unresponsive(const struct check_facts *facts, struct findings *f
 static void check_sidecar(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
-    bool reason_reported = facts->database.connected || !h->status.why_not[0]; /* the lease's report has it */
+    bool reason_reported =
+        facts->database.connected || !h->status.why_not.text[0]; /* the lease's report has it */
 
     if (h->status.unreadable)
         return;
@@ -99,7 +100,7 @@ static void check_sidecar(const struct check_facts *facts, struct findings *f)
     else
         findings_add(
             f, FINDING_OK, "sidecar", NULL, NULL, "it runs as %s, and its guardian runs%s%s", h->status.role,
-            reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->status.why_not);
+            reason_reported ? "" : ". Why it does not lead: ", reason_reported ? "" : h->status.why_not.text);
 }
 
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */

@@ -1,11 +1,10 @@
 /* What a quick ttl gives (R15.23). The members report why a running lease does not use it. */
-#include <stdio.h>
-
 #include "cli/check/check.h"
 #include "report/takeover.h"
+#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
 
 static double seconds(uint64_t ns)
 {
@@ -23,21 +22,18 @@ static uint64_t longest_pause_ns(const struct check_facts *facts)
     return longest_ns;
 }
 
-void check_describe_quick_ttl(const struct check_facts *facts, char *buf, size_t size)
+char *check_describe_quick_ttl(const struct check_facts *facts)
 {
     const struct lease_timing t = lease_timing_shortest(&facts->config->timing);
     uint64_t failover_ns = lease_timing_watch_ns(t.ttl_ns) + t.poll_ns, pause_ns = longest_pause_ns(facts);
 
-    snprintf(buf, size, "a failover takes about %.1f s. If the lost host has a database node, it takes ",
-             seconds(failover_ns));
-    if (pause_ns == 0)
-        strbuf_append_or_cut(buf, size, "at least as long as Galera's pause");
-    else
-        strbuf_append_or_cut(buf, size, "about %.1f s", seconds(max_u64(failover_ns, pause_ns)));
-    strbuf_append_or_cut(buf, size,
-                         ". The leader rides out a pause of up to %.1f s, or a somewhat shorter cut of its "
-                         "network. A fence has %s",
-                         seconds(lease_timing_silence_ns(&t)), FORMAT_DURATION(t.kill_budget_ns));
+    return heap_format(
+        "a failover takes about %.1f s. If the lost host has a database node, it takes %s. The leader "
+        "rides out a pause of up to %.1f s, or a somewhat shorter cut of its network. A fence has %s",
+        seconds(failover_ns),
+        pause_ns == 0 ? "at least as long as Galera's pause"
+                      : FORMAT(32, "about %.1f s", seconds(max_u64(failover_ns, pause_ns))),
+        seconds(lease_timing_silence_ns(&t)), FORMAT_DURATION(t.kill_budget_ns));
 }
 
 const char *check_quick_ttl_obstacle(const struct check_facts *facts, bool can_pulse)
@@ -69,12 +65,12 @@ static bool has_quick_standby(const struct check_facts *facts)
 void check_quick_ttl(const struct check_facts *facts, struct findings *f)
 {
     const struct lease_timing *t = &facts->config->timing;
-    char text[FINDING_TEXT_SIZE / 2];
 
     if (t->quick_ttl_ns == 0 || !facts->database.lease_found || facts->database.row.state != LEASE_ROW_HELD ||
         !facts_know(facts, FACTS_PART_MEMBERS))
         return;
-    check_describe_quick_ttl(facts, text, sizeof text);
+    _cleanup_(freep) char *text = check_describe_quick_ttl(facts);
+
     if (has_quick_standby(facts))
         findings_add(f, FINDING_OK, "times", NULL, NULL, "with quick_ttl %s, %s",
                      FORMAT_DURATION(t->quick_ttl_ns), text);

@@ -102,6 +102,6 @@ void lease_facts_add_host(struct lease_facts *facts, const struct config *c, con
     facts->local.member = c->member;
     facts->local.runs = local->exists || local->unreadable;
     facts->local.leads = strcmp(local->role, lease_role_name(LEASE_LEADER)) == 0;
-    facts->local.reason = local->why_not[0] ? local->why_not : NULL;
-    facts->local.remedy = local->remedy[0] ? local->remedy : NULL;
+    facts->local.reason = local->why_not.text[0] ? local->why_not.text : NULL;
+    facts->local.remedy = local->why_not.remedy[0] ? local->why_not.remedy : NULL;
 }

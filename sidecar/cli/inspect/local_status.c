@@ -57,8 +57,8 @@ static void decode_floating_ips(const json_t *ips, struct view_floating_ips *ret
         COPY_TEXT(ret->list[i].interface, json_array_get(list, i), "interface");
         ret->list[i].present = json_field_true(json_array_get(list, i), "present");
     }
-    COPY_TEXT(ret->problem, ips, "problem");
-    COPY_TEXT(ret->remedy, ips, "remedy");
+    COPY_TEXT(ret->problem.text, ips, "problem");
+    COPY_TEXT(ret->problem.remedy, ips, "remedy");
 }
 
 static void decode_reload(const json_t *reload, struct local_status *ret)
@@ -97,8 +97,8 @@ struct local_status local_status_decode(const json_t *json)
     COPY_TEXT(s.role, json, "role");
     COPY_TEXT(s.member, json, "member");
     COPY_TEXT(s.holder, json, "holder");
-    COPY_TEXT(s.why_not, json, "why_not_leader");
-    COPY_TEXT(s.remedy, json, "action");
+    COPY_TEXT(s.why_not.text, json, "why_not_leader");
+    COPY_TEXT(s.why_not.remedy, json, "action");
     COPY_TEXT(s.forced_stop, json, "forced_stop");
     COPY_TEXT(s.units, json, "units");
     COPY_TEXT(s.adoption.refusal, adoption, "refusal");

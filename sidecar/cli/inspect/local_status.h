@@ -15,7 +15,7 @@ struct local_status {
     bool fresh;      /* the file is recent: the sidecar writes it at every renewal */
     long long pid, age_s, epoch;
     char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
-    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
+    struct problem why_not;
     bool guardian_up, regression, starting, name_pending, holder_unknown, unhealthy;
     char health[ROWS_WORD_MAX + 1], health_text[VIEW_LONG_TEXT_MAX]; /* empty: there is no health_url */
 

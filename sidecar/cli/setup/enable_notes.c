@@ -24,11 +24,11 @@ static void print_quick_ttl(const struct check_facts *facts, bool can_pulse)
 {
     const struct lease_timing *t = &facts->config->timing;
     const char *obstacle = t->quick_ttl_ns != 0 ? check_quick_ttl_obstacle(facts, can_pulse) : NULL;
-    char text[FINDING_TEXT_SIZE];
 
     if (t->quick_ttl_ns == 0)
         return;
-    check_describe_quick_ttl(facts, text, sizeof text);
+    _cleanup_(freep) char *text = check_describe_quick_ttl(facts);
+
     printf("With a quick ttl of %s, %s.\n", FORMAT_DURATION(t->quick_ttl_ns), text);
     if (obstacle)
         output_error("warning: the quick ttl cannot be used now, so a failover takes up to %.1f s: %s",

@@ -25,9 +25,9 @@
 
 #define UNCHANGED "Nothing was changed"
 
-static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZE])
+static bool is_refused_hook(const char *path, struct problem *ret)
 {
-    int verdict = hook_verify(path, ret_reason, CONFIG_MESSAGE_SIZE);
+    int verdict = hook_verify(path, ret->text, sizeof ret->text);
 
     return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
 }
@@ -88,37 +88,36 @@ static const char *find_scripts_problem(const struct cli_options *o)
  * The configuration's parser would refuse such a text, too, but its message would name a line in a file that
  * does not exist yet.
  */
-static bool is_unfit_text(const struct option_row *o, const char *text, char ret[CONFIG_MESSAGE_SIZE])
+static bool is_unfit_text(const struct option_row *o, const char *text, struct problem *ret)
 {
     const size_t max = o->size - 1;
 
     if (!text[strspn(text, " ")])
-        snprintf(ret, CONFIG_MESSAGE_SIZE, "--%s must not be empty", o->flag.name);
+        problem_set(ret, "--%s must not be empty", o->flag.name);
     else if (o == option_find("tls_ca")) /* this file is copied, so any path will do */
         return false;
     else if (o == option_find("tls_fingerprint") && !endpoint_fingerprint_ok(text))
-        snprintf(ret, CONFIG_MESSAGE_SIZE, "--%s " ENDPOINT_FINGERPRINT_RULE, o->flag.name);
+        problem_set(ret, "--%s " ENDPOINT_FINGERPRINT_RULE, o->flag.name);
     else if (o->type == OPTION_PATH && text[0] != '/')
-        snprintf(ret, CONFIG_MESSAGE_SIZE, "--%s needs an absolute path", o->flag.name);
+        problem_set(ret, "--%s needs an absolute path", o->flag.name);
     else if (!config_is_printable(text) || strlen(text) > max)
-        snprintf(ret, CONFIG_MESSAGE_SIZE,
-                 "--%s %s: give one line of at most %zu printable ASCII characters%s", o->flag.name,
-                 strpbrk(text, "\r\n") ? "has a line break"
-                 : strlen(text) > max  ? "is too long"
-                                       : "has a special character",
-                 max, strstr(o->name, "_command") ? ", or put the commands into a script" : "");
+        problem_set(ret, "--%s %s: give one line of at most %zu printable ASCII characters%s", o->flag.name,
+                    strpbrk(text, "\r\n") ? "has a line break"
+                    : strlen(text) > max  ? "is too long"
+                                          : "has a special character",
+                    max, strstr(o->name, "_command") ? ", or put the commands into a script" : "");
     else
         return (o->flags & OPTION_HOOK) && is_refused_hook(text, ret);
     return true;
 }
 
-static const char *find_usage_problem(const struct cli_options *o, char reason[CONFIG_MESSAGE_SIZE])
+static const char *find_usage_problem(const struct cli_options *o, struct problem *unfit)
 {
     const struct config *g = o->given;
 
     OPTION_FOREACH (option)
-        if (text_of(o, option) && option_is_text(option) && is_unfit_text(option, text_of(o, option), reason))
-            return reason;
+        if (text_of(o, option) && option_is_text(option) && is_unfit_text(option, text_of(o, option), unfit))
+            return unfit->text;
     WORDLIST_FOREACH (unit, g->controller_exclude)
         if (wordlist_has(g->controller_unit, unit.word))
             return "--unit and --exclude-unit name the same unit";
@@ -146,8 +145,8 @@ static const char *find_usage_problem(const struct cli_options *o, char reason[C
 
 int enable_options_verify_usage(const struct cli_options *o)
 {
-    char reason[CONFIG_MESSAGE_SIZE];
-    const char *problem = find_usage_problem(o, reason);
+    struct problem unfit;
+    const char *problem = find_usage_problem(o, &unfit);
 
     if (problem)
         fprintf(stderr, "galera-lease enable: %s\n", problem);

@@ -9,8 +9,8 @@
 #include "database/sql/node_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
+#include "util/heap.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
 #include "util/wait.h"
 
 #define LIMIT_NS (3 * LEASE_NS_PER_S)
@@ -66,23 +66,23 @@ static bool is_checked_before(const struct check_facts *facts, const struct node
     return false;
 }
 
-static void describe_unchecked(const struct check_facts *facts, uint64_t own_instance, uint64_t nodes,
-                               char *buf, size_t size)
+static char *describe_unchecked(const struct check_facts *facts, uint64_t own_instance, uint64_t nodes)
 {
     uint64_t checked = 1;
+    char *note = NULL;
 
     FACTS_FOREACH_NODE (n, facts)
         checked += !why_unchecked(n) && n->server.instance != own_instance && !is_checked_before(facts, n);
     if (checked < nodes)
-        strbuf_append_or_cut(buf, size,
-                             advise("Note: init saw %" PRIu64 " of the cluster's %" PRIu64
-                                    " nodes. Each keeps "
-                                    "its own routines and grants: run {check} on the other hosts\n"),
-                             checked, nodes);
+        heap_append(&note,
+                    advise("Note: init saw %" PRIu64 " of the cluster's %" PRIu64 " nodes. Each keeps "
+                           "its own routines and grants: run {check} on the other hosts\n"),
+                    checked, nodes);
     FACTS_FOREACH_NODE (n, facts)
         if (why_unchecked(n))
-            strbuf_append_or_cut(buf, size, "Note: the sidecars' account could not check %s: %s\n",
-                                 n->endpoint, why_unchecked(n));
+            heap_append(&note, "Note: the sidecars' account could not check %s: %s\n", n->endpoint,
+                        why_unchecked(n));
+    return note;
 }
 
 static int print_repairs(const struct findings *f, const char *own_name)
@@ -102,7 +102,7 @@ static int print_repairs(const struct findings *f, const char *own_name)
     return r;
 }
 
-int other_nodes_verify(struct session *admin, const char *password, char *ret_note, size_t size)
+int other_nodes_verify(struct session *admin, const char *password, char **ret_note)
 {
     _cleanup_(facts_deinit) struct check_facts facts = {};
     _cleanup_(findings_deinit) struct findings findings = {};
@@ -110,7 +110,6 @@ int other_nodes_verify(struct session *admin, const char *password, char *ret_no
     const struct worker_facts own = *blocking_facts(admin->db);
     uint64_t nodes = 0;
 
-    ret_note[0] = '\0';
     if (!own.galera)
         return CLI_OK;
     _cleanup_(table_freep) struct table *view = blocking_query_or_null(admin->db, NODE_CLUSTER_SIZE_SQL);
@@ -123,6 +122,6 @@ int other_nodes_verify(struct session *admin, const char *password, char *ret_no
         wait_pause(PAUSE_NS);
         examine(&login, &own, &facts, &findings);
     }
-    describe_unchecked(&facts, own.instance, nodes, ret_note, size);
+    *ret_note = describe_unchecked(&facts, own.instance, nodes);
     return print_repairs(&findings, own.node_name);
 }

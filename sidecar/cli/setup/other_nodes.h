@@ -4,6 +4,6 @@
 
 /*
  * @admin is init's connection. CLI_FAILED: a node needs a repair, and this has printed where to run it.
- * @ret_note names the nodes that could not be checked, or is empty.
+ * If some nodes could not be checked, @ret_note gets a text that names them. The caller frees it.
  */
-int other_nodes_verify(struct session *admin, const char *password, char *ret_note, size_t size);
+int other_nodes_verify(struct session *admin, const char *password, char **ret_note);

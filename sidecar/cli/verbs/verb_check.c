@@ -252,7 +252,7 @@ static void check_floating_ips(const struct config *c, struct findings *f)
     if (c->floating_ip.count > 0)
         reported = local_status_fresh(c).floating_ips;
     if (!config_find_floating_ip_problem(c, &problem))
-        problem_set(&problem, "%s\n%s", reported.problem, reported.remedy);
+        problem = reported.problem;
     if (problem.text[0]) {
         findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.text);
         return;

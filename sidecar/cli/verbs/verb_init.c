@@ -23,7 +23,6 @@
 #include "util/macro.h"
 
 #define UNKNOWN_PASSWORD "unknown" /* for plans that are only printed or previewed */
-#define NOTE_SIZE        4096
 #define LOGIN_LIMIT_NS   (3 * LEASE_NS_PER_S)
 
 static size_t count_sockets(const struct config *c)
@@ -361,7 +360,8 @@ static int apply_schema(struct session *s, struct schema_plan *plan, bool with_o
     struct blocking *db = s->db;
     json_auto_t *repairs = o->json ? json_array() : NULL;
     char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE],
-        step[SCHEMA_STEP_SIZE] = "", note[NOTE_SIZE] = "";
+        step[SCHEMA_STEP_SIZE] = "";
+    _cleanup_(freep) char *note = NULL;
     struct blocking_error error = {};
 
     plan->on_change = print_repair;
@@ -381,9 +381,9 @@ static int apply_schema(struct session *s, struct schema_plan *plan, bool with_o
     if (r == CLI_OK)
         r = verify_socket_login(s);
     if (r == CLI_OK && with_other_nodes)
-        r = other_nodes_verify(s, plan->sidecar.password, note, sizeof note);
+        r = other_nodes_verify(s, plan->sidecar.password, &note);
     if (r == CLI_OK)
-        fputs(note, o->json ? stderr : stdout);
+        fputs(note ?: "", o->json ? stderr : stdout);
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 

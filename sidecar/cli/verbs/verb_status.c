@@ -231,7 +231,7 @@ static void print_sync(const struct local_status *status)
                s->changes_wait ? format_age(s->unstored_ms, age) : "");
     /* The line "not leader:" may have shown it. */
     if (!condition_is_sentence(s->problem.remedy[0] ? CONDITION_FILES : CONDITION_FILES_UNCHECKED,
-                               s->problem.text, status->why_not))
+                               s->problem.text, status->why_not.text))
         print_problem("because:", s->problem.text, s->problem.remedy);
     head.snapshot = s->snapshot;
     head.age_ms = sub_u64((uint64_t)time(NULL), s->stored_at_s) * 1000;
@@ -265,8 +265,8 @@ static void print_floating_ips(const struct local_status *s)
     for (const struct view_floating_ip *ip = f->list; ip < f->list + f->count; ip++)
         print_line("address:", "%s is %s%s", ip->address, ip->present ? "on " : "not on this host",
                    ip->present ? ip->interface : "");
-    if (!condition_is_sentence(CONDITION_ADDRESS, f->problem, s->why_not))
-        print_problem("problem:", f->problem, f->remedy);
+    if (!condition_is_sentence(CONDITION_ADDRESS, f->problem.text, s->why_not.text))
+        print_problem("problem:", f->problem.text, f->problem.remedy);
 }
 
 static void print_holder(const struct local_status *s)
@@ -319,8 +319,8 @@ static void print_status_text(const struct local_status *s, const json_t *json)
     if (json_field_int(json, "hold_left_ms") > 0)
         print_line("hold:", "for %lld s more", json_field_int(json, "hold_left_ms") / 1000);
     print_stall(json_object_get(json, "write_stall"));
-    print_text("not leader:", s->why_not, "");
-    print_text("do:", s->remedy, "");
+    print_text("not leader:", s->why_not.text, "");
+    print_text("do:", s->why_not.remedy, "");
     print_holder(s);
     print_failback(json_object_get(json, "failback"));
     print_floating_ips(s);

@@ -339,6 +339,5 @@ void floating_ips_status(const struct floating_ips *f, struct view_floating_ips 
         utf8_copy(ret->list[i].interface, sizeof ret->list[i].interface, from->interface);
         ret->list[i].present = from->present;
     }
-    utf8_copy(ret->problem, sizeof ret->problem, problem->text);
-    utf8_copy(ret->remedy, sizeof ret->remedy, problem->remedy);
+    ret->problem = problem_printable(problem);
 }

@@ -309,11 +309,11 @@ void guardian_watchdog_status(const struct guardian_link *g, struct view_watchdo
     if (!ret->configured)
         return;
     snprintf(ret->device, sizeof ret->device, "%s", g->ctx->config->watchdog_device);
-    snprintf(ret->fault, sizeof ret->fault, "%s", fault ? fault : "");
+    problem_set(&ret->fault, "%s", fault ? fault : "");
     snprintf(ret->fault_name, sizeof ret->fault_name, "%s", fault ? device_state_name(state) : "");
     config_watchdog_format_remedy(
         g->ctx->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
-        atomic_load(&page->watchdog_min_timeout_s), ret->remedy, sizeof ret->remedy);
+        atomic_load(&page->watchdog_min_timeout_s), ret->fault.remedy, sizeof ret->fault.remedy);
 }
 
 void guardian_set_stop_confirmed(struct guardian_link *g)

@@ -33,10 +33,8 @@ static void log_if_cleared(const struct context *ctx, enum condition_code code)
 /* The list has sanitised texts, so @problem is sanitised for the comparison. */
 static bool is_listed(const struct context *ctx, enum condition_code code, const struct problem *problem)
 {
-    struct problem clean;
+    const struct problem clean = problem_printable(problem);
 
-    utf8_copy(clean.text, sizeof clean.text, problem->text);
-    utf8_copy(clean.remedy, sizeof clean.remedy, problem->remedy);
     CONDITIONS_FOREACH (c, &ctx->conditions)
         if (c->code == code && strcmp(c->text, clean.text) == 0 && strcmp(c->remedy, clean.remedy) == 0)
             return true;

@@ -113,20 +113,20 @@ void lease_facts_make_report(struct known_facts *k, struct view *v)
     static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* static: unused entries cost no memory */
     static struct sync_summary files;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};
-    struct lease_facts facts = {.lease = k->ctx->config->name,
-                                .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,
-                                .members = members,
-                                .summary = &k->summary,
-                                .files = view_summarise_sync(v, &now, &files) ? &files : NULL,
-                                .row_unknown = !view_is_leader(v, &now) &&
-                                               (!v->row_known || view_database_is_silent(v, &now)),
-                                .members_unknown = is_older_than(k->members_read_ns, 2 * v->timing.ttl_ns),
-                                .alarms_unknown = is_older_than(k->alarms_read_ns, ALARMS_VALID_NS),
-                                .local = {.member = k->ctx->config->member,
-                                          .runs = true,
-                                          .leads = v->role == LEASE_LEADER,
-                                          .reason = v->details.why_not[0] ? v->details.why_not : NULL,
-                                          .remedy = v->details.remedy[0] ? v->details.remedy : NULL}};
+    struct lease_facts facts = {
+        .lease = k->ctx->config->name,
+        .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,
+        .members = members,
+        .summary = &k->summary,
+        .files = view_summarise_sync(v, &now, &files) ? &files : NULL,
+        .row_unknown = !view_is_leader(v, &now) && (!v->row_known || view_database_is_silent(v, &now)),
+        .members_unknown = is_older_than(k->members_read_ns, 2 * v->timing.ttl_ns),
+        .alarms_unknown = is_older_than(k->alarms_read_ns, ALARMS_VALID_NS),
+        .local = {.member = k->ctx->config->member,
+                  .runs = true,
+                  .leads = v->role == LEASE_LEADER,
+                  .reason = v->details.why_not.text[0] ? v->details.why_not.text : NULL,
+                  .remedy = v->details.why_not.remedy[0] ? v->details.why_not.remedy : NULL}};
     unsigned load = errors_load_code(k->uses.errors);
     const struct rows_member *read = client_members(k->ctx->client, &facts.member_count);
 

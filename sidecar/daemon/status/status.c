@@ -119,13 +119,11 @@ static void collect_details(struct status *s, struct view_details *d)
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
-    d->reason = why.code;
     d->last_start = *starts_last(s->uses.starts);
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = guardian_pid(s->uses.guardian);
-    utf8_copy(d->why_not, sizeof d->why_not, why.text);
-    utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
+    d->why_not = problem_printable(&why);
     conditions_encode(&s->ctx->conditions, d->conditions);
     utf8_copy(d->health_text, sizeof d->health_text, monitors_last_health(s->uses.monitors)->text);
     utf8_copy(d->drift, sizeof d->drift, monitors_drift_list(s->uses.monitors));
@@ -298,7 +296,7 @@ void status_write(struct status *s)
     s->ctx->status_due = false;
     collect_and_post(s, true);
     s->written_report = digest_of(&s->view.report);
-    notify_service_manager(s, s->view.details.why_not);
+    notify_service_manager(s, s->view.details.why_not.text);
     json_auto_t *json = view_json(&s->view);
     _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));
 

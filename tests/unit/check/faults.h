@@ -238,8 +238,8 @@ FAULT(retired, no_leader(); facts.database.row.retired = true; strcpy(facts.data
 FAULT(no_leader_for_long, no_leader(); facts.database.summary.unrenewed_ms = 64000)
 FAULT(no_live_member, no_leader(); for (size_t i = 0; i < 3; i++) members[i].seen_ms = 60000)
 FAULT(check_hook_error, no_live_member(); strcpy(facts.host.status.role, "boot");
-      strcpy(facts.host.status.why_not, "It stops its controller: exit code 9");
-      strcpy(facts.host.status.remedy, "run the check hook by hand"))
+      strcpy(facts.host.status.why_not.text, "It stops its controller: exit code 9");
+      strcpy(facts.host.status.why_not.remedy, "run the check hook by hand"))
 FAULT(controller_ended, check_hook_error(); facts.host.last_output = fixture_text("cmon: no such table");
       strcpy(facts.host.log_path, "/var/log/cmon.log"))
 FAULT(unhealthy, facts.host.status.unhealthy = true; strcpy(facts.host.status.health_text, "it answered 404"))
