@@ -170,12 +170,12 @@ static int verify_lease(struct drill *d, const struct drill_view *v)
     if (!is_up(v))
         return refuse(d, CLI_FAILED,
                       TEXT(advise("the controller on %s is not healthy now. See {list}"), name));
-    if (leader->member.priority == 0)
+    if (judge(d, v, leader) == TAKEOVER_INELIGIBLE)
         return refuse(d, CLI_FAILED,
                       TEXT(advise("%s leads, but would not be elected again, so the drill could not return. "
                                   "Run {check} there"),
                            name));
-    if (leader->member.cannot_claim)
+    if (judge(d, v, leader) == TAKEOVER_CANNOT_CLAIM)
         return refuse(d, CLI_FAILED,
                       TEXT("the drill could not return to %s. %s", name,
                            rows_member_claim_failure(leader, text, sizeof text)));
