@@ -13,3 +13,14 @@ def insert_starts(server, lease, changes, restarts):
         f"FROM galera_lease.seq_1_to_{last} e JOIN galera_lease.seq_1_to_6 step "
         f"WHERE step.seq BETWEEN 2 AND 5 OR e.seq + (step.seq > 3) <= {changes} ORDER BY e.seq, step.seq"
     )
+
+
+def insert_requests(server, lease, changes, restarts):
+    """The requests for the switchovers of insert_starts()."""
+    at = f"UTC_TIMESTAMP() - INTERVAL ({changes + restarts} - seq) * 600 + 3 SECOND"
+    server.query(
+        "INSERT INTO galera_lease.request (lease, action, target, epoch, who, asked_at, claimed_by, "
+        "claimed_at, outcome, finished_at, origin) "
+        f"SELECT '{lease}', 'switchover', CONCAT('old', (seq + 1) MOD 2), seq, 'operator', {at}, "
+        f"CONCAT('old', seq MOD 2), {at}, 'done', {at}, 'operator' FROM galera_lease.seq_1_to_{changes}"
+    )
