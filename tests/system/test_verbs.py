@@ -315,6 +315,7 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     leader.start()
     group.wait_leader(15)
+    wait_for("its row there", lambda: other.cli("list").returncode == 0, 15)
     with long_receive_queue(other.node):
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
