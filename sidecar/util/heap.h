@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Texts and lists of any size, for the verbs and the configuration's reader. These calls end the process if
- * there is no memory. So the core, the guardian and the event loop must not use them.
+ * there is no memory. So the core and the guardian must not use them.
  */
 #include <stdarg.h>
 #include <stddef.h>
