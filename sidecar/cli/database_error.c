@@ -6,6 +6,7 @@
 
 #include "cli/output.h"
 #include "database/link/remedy.h"
+#include "database/sql/request_outcome.h"
 
 static const char *result_text(int result)
 {
@@ -28,19 +29,21 @@ static const char *schema_hint(const struct blocking_error *e)
     }
 }
 
-/* Our procedures end some refusals with a query, for a user of SQL. NULL: @e has none. */
-static const char *find_advised_query(const struct blocking_error *e)
+/* Only our own procedures signal. */
+static struct refusal_advice find_advice(const struct blocking_error *e)
 {
-    return e->error == ER_SIGNAL_EXCEPTION ? strstr(e->text, "; SELECT ") : NULL;
+    return e->error == ER_SIGNAL_EXCEPTION && e->text[0]
+               ? request_refusal_advice(e->text)
+               : (struct refusal_advice){WORKER_TEXT_MAX, ADVISES_NOTHING};
 }
 
 /* What the user should do about @e, or NULL if we have no advice. */
 static const char *remedy_for_verb(const struct blocking_error *e)
 {
-    const char *query = find_advised_query(e);
+    const struct refusal_advice advice = find_advice(e);
 
-    if (query)
-        return advise(strstr(query, ".controllers") ? "{list} shows the members" : "run {check}");
+    if (advice.list != ADVISES_NOTHING)
+        return advise(advice.list == ADVISES_MEMBERS ? "{list} shows the members" : "run {check}");
     /* An account with few privileges gets this error for a missing procedure, too. */
     if (e->error == ER_PROCACCESS_DENIED_ERROR)
         return advise(
@@ -57,11 +60,11 @@ int database_error_print(const char *what, const struct blocking_error *e)
 {
     if (e->result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-e->result));
-    const char *query = find_advised_query(e), *remedy = remedy_for_verb(e);
+    const char *remedy = remedy_for_verb(e);
 
     output_error(
         "%s: %s%s%s%.*s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
-        query ? (int)(query - e->text) : WORKER_TEXT_MAX, e->text[0] ? e->text : result_text(e->result),
+        (int)find_advice(e).length, e->text[0] ? e->text : result_text(e->result),
         e->non_primary
             ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
             : "");

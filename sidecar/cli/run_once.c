@@ -53,7 +53,10 @@ static int verify_lease(const struct front *f)
     const struct config *c = f->config;
     struct membership lease = {};
     struct lease_row row;
-    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, false, &row) ?: membership_read(s, &lease) ?: session_read_members(s, false, &members);
+    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, false, &row);
+
+    if (r == CLI_OK)
+        r = membership_read(s, &lease) ?: session_read_members(s, false, &members);
     const struct rows_member *other = once_find_other_kind(members.list, members.count);
 
     blocking_disconnect(s->db);

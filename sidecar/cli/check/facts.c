@@ -67,7 +67,9 @@ void facts_set_read_failure(struct problem *ret, unsigned error, enum answer_sta
     bool timed_out = error == 0 || error == ER_LOCK_WAIT_TIMEOUT || error == ER_STATEMENT_TIMEOUT ||
                      (error == CR_SERVER_LOST && stage != ANSWER_STAGE_CONNECT);
 
-    problem_set(ret, "%s\n%s", text, timed_out ? REPEAT_REMEDY : remedy_at(stage, error) ?: "run check again");
+    const char *remedy = timed_out ? REPEAT_REMEDY : remedy_at(stage, error);
+
+    problem_set(ret, "%s\n%s", text, remedy ?: "run check again");
     ret->code = error;
 }
 

@@ -2,7 +2,8 @@
 libunits = static_library('units',
   'command_line.c', 'dependencies.c', 'drop_in.c', 'environment.c', 'health.c', 'inspect.c', 'job_watch.c',
   'manager.c', 'package.c', 'package_stop.c', 'shape.c', 'start_watch.c', 'startable.c', 'stop_request.c',
-  'timer_gap.c', 'timer_run.c', 'track.c', 'trackable.c', 'unit_info.c', 'unit_name.c', 'unit_set.c', 'watch.c',
+  'timer_gap.c', 'timer_run.c', 'track.c', 'trackable.c', 'unit_info.c', 'unit_name.c', 'unit_set.c',
+  'watch.c',
   include_directories: inc_sidecar, dependencies: dep_systemd)
 units_dep = declare_dependency(link_with: libunits, include_directories: inc_sidecar,
   dependencies: [controller_dep, dep_systemd])

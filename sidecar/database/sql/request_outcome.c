@@ -42,3 +42,13 @@ bool request_refusal_is_no_holder(const char *error_text)
 {
     return strstr(error_text, ": nobody holds the lease ");
 }
+
+struct refusal_advice request_refusal_advice(const char *error_text)
+{
+    const char *query = strstr(error_text, "; SELECT ");
+
+    if (!query)
+        return (struct refusal_advice){strlen(error_text), ADVISES_NOTHING};
+    return (struct refusal_advice){(size_t)(query - error_text),
+                                   strstr(query, ".controllers") ? ADVISES_MEMBERS : ADVISES_LEASES};
+}

@@ -29,3 +29,11 @@ struct request_outcome request_outcome_decode(const char *text);
 
 /* Is this error of write_request the refusal "the lease is free"? All its refusals have one error number. */
 bool request_refusal_is_no_holder(const char *error_text);
+
+/* Our procedures end some refusals with a query, for a user of SQL. A verb advises a verb instead. */
+struct refusal_advice {
+    size_t length; /* of the text before that query */
+    enum { ADVISES_NOTHING, ADVISES_LEASES, ADVISES_MEMBERS } list;
+};
+
+struct refusal_advice request_refusal_advice(const char *error_text);
