@@ -115,7 +115,7 @@ def test_advised_commands_name_their_lease():
         each
         for each in advice(*SOURCES)
         if each[0] not in WITHOUT_LEASE and each[1] != "replay" and not names_it.match(each[2])
-        if each[:2] != ("verb_enable.c", "selftest")  # a step of the plan
+        if each[:2] != ("enable_selftest.c", "selftest")  # a step of the plan
     ] == []
 
 

@@ -295,6 +295,7 @@ WITHOUT_SABOTAGE = {
     "test_member_is_not_elected_without_controller_endpoint",
     "test_old_leader_returns_when_successor_fails",
     "test_own_old_heartbeats_are_not_a_duplicate",
+    "test_ps_shows_each_child_by_a_name",
     "test_release_frees_lease_of_dead_host",
     "test_request_gets_outcome_after_claim_timeout",
     "test_status_gives_the_wait_after_a_restored_hold",
