@@ -39,8 +39,8 @@ int session_run(int (*verb)(struct session *), const struct cli_options *o)
     int r = verb(&s);
 
     fflush(stdout);
-    if (r == CLI_OK || r == CLI_NO_LEADER)
-        r = session_require_reads(&s, "this result may be wrong, because a statement has failed") ?: r;
+    if ((r == CLI_OK || r == CLI_NO_LEADER) && blocking_has_failed(s.db))
+        r = session_fail(&s, "this result may be wrong, because a statement has failed");
     unreadable_keep_notes(outer_files);
     for (size_t i = 0; i < files.count; i++)
         if (!files.list[i].forbidden)

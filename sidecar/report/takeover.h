@@ -81,7 +81,7 @@ enum takeover takeover_judge_peer(const struct lease *lease, const struct rows_m
 /* Has the core seen a heartbeat of @member lately? */
 bool takeover_peer_is_alive(const struct lease *lease, const struct rows_member *member);
 
-#define TAKEOVER_TEXT_SIZE (2 * PROBLEM_TEXT_SIZE)
+#define TAKEOVER_TEXT_SIZE ((size_t)2 * PROBLEM_TEXT_SIZE)
 
 /* The @answer for @member as a sentence. It may lie in @buf. */
 const char *takeover_describe(enum takeover answer, const struct rows_member *member,

@@ -109,6 +109,7 @@ int work_cancel_fd(const struct work *w)
 /* Call with the lock, which it releases. The callback may free the work, so it gets a copy. */
 static void deliver_report(struct work *w)
 {
+    // cppcheck-suppress allocaCalled ; its size is a constant of the caller, and the loop must not fail here
     void *report = alloca(w->spec.report_size);
 
     memcpy(report, report_at(w, 0), w->spec.report_size);

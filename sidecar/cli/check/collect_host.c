@@ -108,7 +108,11 @@ static void probe_state_dir(struct check_facts *facts)
         return;
     }
     facts->host.state_dir_read_only = (v.f_flag & ST_RDONLY) != 0;
-    if (access(directory, W_OK) < 0)
+    int error = access(directory, W_OK) < 0 ? errno : 0;
+
+    if (error != 0 && error != EACCES && error != EROFS && error != EPERM)
+        unreadable_note(directory, error);
+    else if (error != 0)
         facts->host.state_dir_full = (v.f_blocks > 0 && v.f_bfree == 0) || (v.f_files > 0 && v.f_ffree == 0);
     else if (!write_probe_is_needless(directory))
         facts->host.state_dir_full = write_probe_means_full(write_probe(directory, "probe-of-check"));

@@ -28,7 +28,7 @@ struct restore {
     uint64_t last_event;   /* before that */
     uint64_t request;      /* the restart; 0: none */
     struct sync_selection only;
-    bool restored, ended_backoff;
+    bool restored, ended_backoff, warned;
     char refusal[ROWS_TEXT_MAX + 1];                          /* of the restart; empty: none */
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
@@ -209,10 +209,14 @@ static void read_event(struct restore *t)
 
 static bool restart_was_refused(struct restore *t)
 {
+    struct blocking *db = t->job->files.store.db;
     struct request_state request;
 
-    if (blocking_read_request(t->job->files.store.db, t->request, &request) != BLOCKING_OK ||
-        request.outcome.standing != OUTCOME_REFUSED)
+    if (blocking_read_request(db, t->request, &request) != BLOCKING_OK && !t->warned) {
+        output_error("warning: cannot read the answer to the restart: %s", blocking_error(db)->text);
+        t->warned = true;
+    }
+    if (request.outcome.standing != OUTCOME_REFUSED)
         return false;
     strcpy(t->refusal, request.outcome.text);
     return true;

@@ -229,17 +229,15 @@ bool blocking_is_connected(const struct blocking *db)
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
                   struct blocking_error *ret_error)
 {
-    _cleanup_(blocking_closep) struct blocking *db = blocking_new();
+    struct blocking *db = blocking_new();
+    int r = db ? blocking_connect(db, config) : -ENOMEM;
 
-    if (!db)
-        *ret_error = error_of_errno(-ENOMEM);
-    else if (blocking_connect(db, config) != BLOCKING_OK)
-        *ret_error = blocking_take_error(db);
-    else {
-        *ret_error = (struct blocking_error){};
-        *ret_db = steal_ptr(db);
-    }
-    return ret_error->result;
+    *ret_error = db ? blocking_take_error(db) : error_of_errno(r);
+    if (r == BLOCKING_OK)
+        *ret_db = db;
+    else
+        blocking_close(db);
+    return r;
 }
 
 struct blocking *blocking_close(struct blocking *db)

@@ -12,7 +12,7 @@
 #include "util/format.h"
 #include "util/utf8.h"
 
-#define QUOTED_SIZE (4 * ROWS_TEXT_MAX)
+#define QUOTED_SIZE ((size_t)4 * ROWS_TEXT_MAX)
 
 /* For a value that no statement may have. */
 static int refuse_value(struct blocking *db, int r)
