@@ -72,22 +72,22 @@ void packages_begin_wait(struct packages *p)
 }
 
 /*
- * Ends the wait for a package upgrade when the controller starts. Losing the lease does not end that wait:
+ * Ends the wait for a package upgrade when the controller starts. The role alone does not show that: after a
+ * stop, the core keeps it until it knows that the host stays. Losing the lease does not end the wait either:
  * the member keeps waiting as a follower, and cannot be elected meanwhile.
  */
 void packages_update(struct packages *p)
 {
-    bool runs = p->ctx->lease->role == LEASE_PROMOTING || p->ctx->lease->role == LEASE_LEADER;
+    enum lease_role role = p->ctx->lease->role;
+    bool runs = role == LEASE_PROMOTING || role == LEASE_LEADER, starts = runs && !p->controller_runs;
 
-    if (runs && !p->controller_runs)
-        package_stop_clear(p->ctx->config->run_dir);
     p->controller_runs = runs;
-    if (p->ctx->lease->role == LEASE_BOOT || p->ctx->lease->role == LEASE_DEMOTING ||
-        p->ctx->lease->role == LEASE_ACQUIRING)
-        return;
-    if (runs)
+    if (starts) {
+        package_stop_clear(p->ctx->config->run_dir);
         packages_end_wait(p);
-    p->restarts = false;
+    }
+    if (starts || role == LEASE_FOLLOWER || role == LEASE_FENCED)
+        p->restarts = false;
 }
 
 bool packages_wait_is_overdue(const struct packages *p)
