@@ -1,6 +1,8 @@
 /* Who uses whom. The compiler checks each line against the part's `uses`. */
 #include "daemon/wiring.h"
 
+#pragma GCC diagnostic error "-Wmissing-field-initializers" /* a part that is left out would be NULL */
+
 #define WIRE_CONTEXT(part) (sc->part.ctx = &sc->ctx)
 #define WIRE(part, ...)    (WIRE_CONTEXT(part), sc->part.uses = (typeof(sc->part.uses)){__VA_ARGS__})
 
