@@ -172,7 +172,7 @@ def test_lowered_epoch_raises_lasting_alarm(running_group):
 
 @expect_events(
     LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
-    "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2"
+    "L fence ordered 1; L stopped row-missing *; * acquired free *; * promoting free *"
 )
 def test_controller_stops_when_row_is_deleted(running_group):
     leader = running_group.leader()
@@ -185,7 +185,8 @@ def test_controller_stops_when_row_is_deleted(running_group):
     assert leader.cli("list").returncode == 3
     assert leader.cli("init", "--socket", str(running_group.lab.nodes[0].socket)).returncode == 0
     wait_for("the next leader", lambda: len(running_group.observer.spans()) == 2, 4 * TTL)
-    assert running_group.observer.spans()[-1][2] > 1  # above every remembered epoch
+    # Above every remembered epoch. If this cluster has ever loaded a dump, init raises it further.
+    assert running_group.observer.spans()[-1][2] > 1
 
 
 @expect_events(UNDISTURBED)
