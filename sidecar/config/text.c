@@ -24,6 +24,7 @@ struct config_file {
 struct output {
     struct config_reader *r;
     FILE *text, *lines;
+    char *buffer; /* each file is read into it, and then gets a copy of its own size */
     size_t bytes_read, tokens_read;
 };
 
@@ -155,20 +156,21 @@ static bool append_token(struct output *o, struct source *s, const struct token 
 /* Adds the file @path to the front of the list. Returns NULL, or what is wrong. */
 static const char *load_file(struct output *o, const char *path, size_t *ret_length)
 {
-    size_t size = CONFIG_FILE_SIZE_MAX - o->bytes_read + 1;
-    struct config_file *f = malloc(sizeof *f);
-
-    if (!f)
-        return "cannot be read: out of memory";
-    *f = (struct config_file){o->r->text.files, strdup(path), malloc(size)};
-    o->r->text.files = f;
-    int r = f->name && f->text ? fsio_read(path, f->text, size, ret_length) : -ENOMEM;
+    int r = fsio_read(path, o->buffer, CONFIG_FILE_SIZE_MAX - o->bytes_read + 1, ret_length);
 
     if (r < 0)
         return r == -EFBIG            ? "makes the configuration larger than 1 MB"
                : r == -FSIO_NO_WRITER ? "is a FIFO without a writer"
                                       : "cannot be read";
-    f->text = realloc(f->text, *ret_length + 1) ?: f->text;
+    struct config_file *f = malloc(sizeof *f);
+
+    if (f) {
+        *f = (struct config_file){o->r->text.files, strdup(path), malloc(*ret_length + 1)};
+        o->r->text.files = f;
+    }
+    if (!f || !f->name || !f->text)
+        return "cannot be read: out of memory";
+    memcpy(f->text, o->buffer, *ret_length + 1);
     o->bytes_read += *ret_length;
     return NULL;
 }
@@ -274,10 +276,12 @@ int config_text_read(struct config_reader *r)
 {
     char *lines = NULL;
     size_t text_size = 0, lines_size = 0;
-    struct output o = {r, open_memstream(&r->text.text, &text_size), open_memstream(&lines, &lines_size)};
-    bool is_valid = o.text && o.lines && append_file(&o, r->path, NULL);
-    bool is_complete = close_stream(o.text);
+    struct output o = {r, open_memstream(&r->text.text, &text_size), open_memstream(&lines, &lines_size),
+                       malloc(CONFIG_FILE_SIZE_MAX + 1)};
+    bool is_valid = o.text && o.lines && o.buffer && append_file(&o, r->path, NULL);
+    bool is_complete = close_stream(o.text) && o.buffer;
 
+    free(o.buffer);
     is_complete = close_stream(o.lines) && is_complete;
     r->text.lines = (struct config_line *)lines;
     r->text.line_count = lines_size / sizeof(struct config_line);

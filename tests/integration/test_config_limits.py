@@ -107,6 +107,19 @@ def test_flood_is_refused(directory, case):
     assert message in refusal("run", "--check-config", "--config", write_config(directory, text))
 
 
+def test_include_costs_no_more_than_its_size(directory, monkeypatch):
+    """Page faults, unlike times, do not depend on the machine."""
+
+    def page_faults(includes):
+        path = write_config(directory, '@include "/dev/null"\n' * includes)
+        before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+        assert run("run", "--print-config", "--config", str(path))[0] == 0
+        return resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt - before
+
+    monkeypatch.setenv("MALLOC_PERTURB_", "1")  # glibc then touches all that it allocates
+    assert page_faults(1000) < 2 * page_faults(1)
+
+
 def test_full_lists_are_below_the_limit(directory):
     def entries(form, count=64):
         return "(" + "".join(f'"{form.format(n)}",' for n in range(count)) + ")"
