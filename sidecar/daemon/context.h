@@ -42,6 +42,7 @@ struct context {
 
     struct conditions conditions; /* changed only through status/condition.h */
     struct counters counters;
+    struct poller *pollers; /* for pollers.c: all that were ever started */
     /* Any part may set these. They are acted on after the queued events. */
     bool heartbeat_due, status_due;
     bool report_due; /* judge the lease again, and write the status only if that changes a finding */

@@ -12,6 +12,7 @@
 #include "daemon/endpoints.h"
 #include "daemon/execute.h"
 #include "daemon/notes.h"
+#include "daemon/pollers.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/rehearsals.h"
 #include "database/link/answer.h"
@@ -314,7 +315,7 @@ static void on_tick(void *userdata)
     timers_tick(&sc->timers);
     fitness_update_endpoint(&sc->fitness);
     status_post_with_details(&sc->status);
-    monitors_supervise(&sc->monitors);
+    pollers_retry(&sc->ctx);
     http_child_supervise(&sc->http_child);
     sync_child_supervise(&sc->sync);
     if (confinement_restart_is_due(&sc->ctx, sync_child_status(&sc->sync), reload_wants_restart(&sc->reload)))

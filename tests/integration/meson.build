@@ -74,6 +74,7 @@ foreach name : need_new_tools + slowest + [
     args: ['-m', 'pytest', '-q', '-p', 'no:cacheprovider', files('test_' + name + '.py')],
     suite: name in need_new_tools ? ['integration', 'new-tools'] : 'integration',
     env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'},
-    depends: [exe_galera_lease, exe_guardian, exe_launch, exe_process, lib_exit_probe, lib_old_connector],
+    depends: [exe_galera_lease, exe_guardian, exe_launch, exe_process, lib_exit_probe, lib_old_connector,
+      lib_one_thread],
     timeout: name in ['hook_conf', 'runner', 'slices'] ? 300 : 180, priority: name in slowest ? first : 0)
 endforeach

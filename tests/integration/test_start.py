@@ -104,6 +104,47 @@ def test_crashing_guardian_does_not_flood_the_log(sidecar_files, text, expected)
     assert len(lines) == 1 and expected in lines[0], lines
 
 
+def test_pollers_start_once_there_are_threads(sidecar_files, tmp_path):
+    """The one thread that it gets saves the state."""
+    config, log, limit, checked = sidecar_files[0], *(tmp_path / name for name in ("log", "limit", "checked"))
+    precheck = tmp_path / "precheck"
+    precheck.write_text(f"#!/bin/sh\ntouch {checked}\n")
+    precheck.chmod(0o755)
+    options = f'precheck = "{precheck}"; health_url = "http://127.0.0.1:1/"; files = ("{precheck}");\n'
+    config.write_text(config.read_text() + options)
+    limit.touch()
+    environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libone_thread.so"), "ONE_THREAD": str(limit)}
+    pollers = ["files", "health", "package", "precheck", "start"]
+
+    def logged(level):
+        return sorted(re.findall(rf"level={level} event=watch .*?what=(\w+)", log.read_text()))
+
+    def wait_until(condition):
+        deadline = time.monotonic() + 20
+        while not condition():
+            assert time.monotonic() < deadline, log.read_text()
+            time.sleep(0.02)
+
+    with log.open("w") as stderr:
+        process = subprocess.Popen(
+            [BINARY, "run", "--config", config],
+            stdin=subprocess.DEVNULL,
+            stderr=stderr,
+            env=os.environ | environment,
+        )
+    try:
+        wait_until(lambda: logged("error") == pollers)
+        time.sleep(1.5)  # a retry fails
+        assert not checked.exists()
+        limit.unlink()
+        wait_until(lambda: checked.exists() and "event=files" in log.read_text())
+        wait_until(lambda: logged("info") == pollers)
+    finally:
+        process.terminate()
+        process.wait(20)
+    assert logged("error") == pollers
+
+
 @needs_root
 def test_state_dir_is_full_only_if_no_state_fits(sidecar_files, small_run_dir):
     """The sidecar tries a write, too. A few free blocks are enough for it."""

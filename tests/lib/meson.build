@@ -4,6 +4,7 @@ executable('job_writer', 'programs/job_writer.c', dependencies: [dep_mariadb, de
 executable('one_connection', 'programs/one_connection.c', dependencies: db_dep)
 shared_library('wallclock', 'preload/wallclock.c')
 shared_library('noentropy', 'preload/noentropy.c')
+lib_one_thread = shared_library('one_thread', 'preload/one_thread.c', dependencies: dep_dl)
 lib_exit_probe = shared_library('exit_probe', 'preload/exit_probe.c', dependencies: dep_crypto)
 # Shared by the test drivers of the core.
 libdriver = static_library('driver',

@@ -9,7 +9,6 @@
 #include "controller/systemd/package_stop.h"
 #include "controller/unit.h"
 #include "daemon/controller/guardian.h"
-#include "daemon/pollers.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -217,5 +216,5 @@ void packages_start(struct packages *p)
 
 void packages_end(struct packages *p)
 {
-    work_finish(&p->poller, POLLERS_END_TIMEOUT_NS);
+    pollers_end(&p->poller);
 }

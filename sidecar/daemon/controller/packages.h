@@ -7,6 +7,7 @@
  * All functions run in the event loop's thread, and none blocks.
  */
 #include "daemon/context.h"
+#include "daemon/pollers.h"
 #include "database/sql/rows.h"
 #include "util/work.h"
 
@@ -21,7 +22,7 @@ struct packages {
     bool restarts;        /* from the wait's start until this member promotes, follows or is fenced */
     bool controller_runs; /* at the last packages_update() */
 
-    struct work *poller;
+    struct poller poller;
     char version[ROWS_WORD_MAX + 1];
     char old_program[DETAIL_TEXT_SIZE];
     uint64_t old_program_epoch;

@@ -10,7 +10,6 @@
 #include "daemon/controller/hook_setup.h"
 #include "daemon/controller/packages.h"
 #include "daemon/files/sync_child.h"
-#include "daemon/pollers.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/extra_hooks.h"
 #include "daemon/status/own_address.h"
@@ -263,6 +262,6 @@ void fitness_start(struct fitness *f)
 
 void fitness_end(struct fitness *f)
 {
-    work_finish(&f->start_poller, POLLERS_END_TIMEOUT_NS);
-    work_finish(&f->precheck, POLLERS_END_TIMEOUT_NS);
+    pollers_end(&f->start_poller);
+    pollers_end(&f->precheck);
 }

@@ -6,8 +6,8 @@
  */
 #include "daemon/context.h"
 #include "daemon/controller/start_check.h"
+#include "daemon/pollers.h"
 #include "database/sql/rows.h"
-#include "util/work.h"
 
 struct fitness {
     struct context *ctx;
@@ -22,15 +22,15 @@ struct fitness {
 
     bool started;
     struct lease_fitness reported; /* as last reported to the core */
-    struct work *precheck;         /* NULL: none is configured */
+    struct poller precheck;
 
-    struct work *start_poller;
+    struct poller start_poller;
     struct start_check start_check;    /* owned by start_poller's thread */
     uint64_t start_wait_end_ns;        /* wait until then for the first start check; 0: the wait is over */
     struct member_setting extra_hooks; /* as that thread has listed them */
 };
 
-/* Starts the pollers. If a configured precheck cannot start, this member never leads. */
+/* Starts the pollers. Until a configured precheck has run, this member does not lead. */
 void fitness_start(struct fitness *fitness);
 void fitness_end(struct fitness *fitness);
 

@@ -5,11 +5,8 @@
 #include <string.h>
 
 #include "daemon/controller/unit_watch.h"
-#include "daemon/pollers.h"
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
-
-#define RETRY_TICKS 5
 
 /* ---------------------------------------------------------------- health URL */
 
@@ -98,16 +95,6 @@ void monitors_update_epoch(struct monitors *m)
         m->grace_until_ns = 0;
 }
 
-static void start_health(struct monitors *m)
-{
-    pollers_start(&m->health, m->ctx, "health",
-                  &(struct work_spec){.run = poll_health,
-                                      .task = m,
-                                      .on_report = on_health,
-                                      .userdata = m,
-                                      .report_size = sizeof m->last_health});
-}
-
 /*
  * After a reload, failures of health_url are ignored for start_timeout, as after a start (R9). So a typo in
  * the new options does not restart a good controller at once.
@@ -117,10 +104,15 @@ void monitors_reload_health(struct monitors *m)
     struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
                                           .health = {.epoch = m->ctx->lease->own.epoch, .healthy = true}};
 
-    work_cancel(&m->health);
+    pollers_cancel(&m->health);
     m->last_health = (struct health_answer){};
     if (m->ctx->config->health_url[0])
-        start_health(m);
+        pollers_start(&m->health, m->ctx, "health",
+                      &(struct work_spec){.run = poll_health,
+                                          .task = m,
+                                          .on_report = on_health,
+                                          .userdata = m,
+                                          .report_size = sizeof m->last_health});
     if (m->ctx->lease->role != LEASE_LEADER || m->ctx->lease->startup.active)
         return;
     m->grace_until_ns = clocks_boot_ns() + m->ctx->config->start_timeout_ns;
@@ -129,7 +121,8 @@ void monitors_reload_health(struct monitors *m)
 
 enum view_health monitors_health(const struct monitors *m)
 {
-    if (!m->health || m->ctx->lease->role != LEASE_LEADER || m->last_health.epoch != m->ctx->lease->own.epoch)
+    if (!m->health.work || m->ctx->lease->role != LEASE_LEADER ||
+        m->last_health.epoch != m->ctx->lease->own.epoch)
         return VIEW_HEALTH_UNKNOWN;
     return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
@@ -204,25 +197,20 @@ void monitors_set_drift(struct monitors *m, const char *drift)
                  m->ctx->config->name, m->ctx->config->member);
 }
 
-static void start_drift(struct monitors *m)
+void monitors_reload_drift(struct monitors *m)
 {
+    bool has_compared = m->drift.name;
+
+    if (!has_compared && m->ctx->config->drift_paths.count == 0)
+        return;
+    pollers_cancel(&m->drift);
     pollers_start(&m->drift, m->ctx, "files",
                   &(struct work_spec){.run = poll_drift,
                                       .task = m,
                                       .on_report = on_drift_digest,
                                       .userdata = m,
                                       .report_size = sizeof m->digest});
-}
-
-void monitors_reload_drift(struct monitors *m)
-{
-    bool has_compared = m->drift;
-
-    if (!has_compared && m->ctx->config->drift_paths.count == 0)
-        return;
-    work_cancel(&m->drift);
-    start_drift(m);
-    if (!has_compared || !m->drift)
+    if (!has_compared || !m->drift.work)
         strcpy(m->digest, DRIFT_UNREAD);
 }
 
@@ -234,18 +222,8 @@ void monitors_start(struct monitors *m)
     monitors_reload_drift(m);
 }
 
-void monitors_supervise(struct monitors *m)
-{
-    if (++m->ticks % RETRY_TICKS != 0)
-        return;
-    if (!m->health && m->ctx->config->health_url[0])
-        start_health(m);
-    if (!m->drift && m->digest[0])
-        start_drift(m);
-}
-
 void monitors_end(struct monitors *m)
 {
-    work_finish(&m->health, POLLERS_END_TIMEOUT_NS);
-    work_finish(&m->drift, POLLERS_END_TIMEOUT_NS);
+    pollers_end(&m->health);
+    pollers_end(&m->drift);
 }

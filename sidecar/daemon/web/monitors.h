@@ -3,9 +3,9 @@
 #include <stdatomic.h>
 
 #include "daemon/context.h"
+#include "daemon/pollers.h"
 #include "optional/web/monitor/drift.h"
 #include "report/view.h"
-#include "util/work.h"
 
 struct health_answer {
     uint64_t epoch; /* that it is about; 0: there is no answer */
@@ -20,25 +20,20 @@ struct monitors {
         const struct unit_watch *unit_watch;
     } uses;
 
-    struct work *health; /* NULL: there is no health URL */
+    struct poller health;
     struct health_answer last_health;
     uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
     _Atomic uint64_t leading_epoch; /* for that poller: the epoch while this member leads, else 0 */
 
-    struct work *drift;                /* NULL: no files have been compared */
+    struct poller drift;
     char digest[DRIFT_DIGEST_MAX + 1]; /* of the files, as published; "": none are compared */
     char drift_list[256];              /* the files that differ from the leader's; "": none */
-
-    unsigned ticks;
 };
 
 void monitors_start(struct monitors *monitors);
 void monitors_reload_health(struct monitors *monitors);
 void monitors_reload_drift(struct monitors *monitors);
 void monitors_end(struct monitors *monitors);
-
-/* Call once a second. Retries a poller that got no thread. */
-void monitors_supervise(struct monitors *monitors);
 
 /* Call after each step of the core. Tells the pollers whether this member leads. */
 void monitors_update_epoch(struct monitors *monitors);
