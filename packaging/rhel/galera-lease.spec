@@ -21,6 +21,8 @@ BuildRequires:  pkgconfig(smartcols)
 BuildRequires:  python3
 BuildRequires:  scdoc
 Requires:       diffutils
+Requires:       libcurl%{?_isa}
+Requires:       libmicrohttpd%{?_isa}
 Requires:       procps-ng
 Requires(pre):  coreutils findutils grep procps-ng sed util-linux
 Requires(preun): grep sed

@@ -14,3 +14,7 @@ libloop = static_library('loop', 'loop.c', 'work.c', include_directories: inc_si
   dependencies: dep_systemd)
 loop_dep = declare_dependency(link_with: libloop, include_directories: inc_sidecar,
   dependencies: [dep_systemd, util_dep])
+
+liblibrary = static_library('library', 'library.c', include_directories: inc_sidecar)
+library_dep = declare_dependency(link_with: liblibrary, include_directories: inc_sidecar,
+  dependencies: [dep_dl, dep_threads])

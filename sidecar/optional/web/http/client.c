@@ -1,6 +1,9 @@
 #include "optional/web/http/client.h"
 
+#define CURL_DISABLE_TYPECHECK /* its macros take the names of two functions */
 #include <curl/curl.h>
+#undef curl_easy_getinfo
+#undef curl_easy_setopt
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -12,8 +15,19 @@
 #include "util/build_version.h"
 #include "util/clocks.h"
 #include "util/compat.h"
+#include "util/library.h"
 
 #define CANCEL_POLL_MS 50 /* is_cancelled is called this often */
+
+// clang-format off
+#define FUNCTIONS(X) \
+    X(curl_easy_cleanup) X(curl_easy_getinfo) X(curl_easy_init) X(curl_easy_setopt) \
+    X(curl_easy_strerror) X(curl_free) X(curl_global_init) X(curl_multi_add_handle) \
+    X(curl_multi_cleanup) X(curl_multi_info_read) X(curl_multi_init) X(curl_multi_perform) \
+    X(curl_multi_poll) X(curl_multi_remove_handle) X(curl_slist_append) X(curl_slist_free_all) \
+    X(curl_url) X(curl_url_cleanup) X(curl_url_get) X(curl_url_set)
+// clang-format on
+LIBRARY_DEFINE(libcurl, "libcurl.so.4", FUNCTIONS);
 
 struct transfer {
     CURL *easy;
@@ -35,7 +49,9 @@ static thread_local struct {
 
 int http_client_init(void)
 {
-    return curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? 0 : -ENOMEM;
+    if (libcurl_load())
+        return -ELIBACC;
+    return libcurl.curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? 0 : -ENOMEM;
 }
 
 void http_client_response_deinit(struct http_client_response *response)
@@ -76,7 +92,7 @@ static int on_socket(void *userdata, curl_socket_t fd, curlsocktype purpose)
     return CURL_SOCKOPT_OK;
 }
 
-#define SET(option, value) (r = r == CURLE_OK ? curl_easy_setopt(t->easy, option, value) : r)
+#define SET(option, value) (r = r == CURLE_OK ? libcurl.curl_easy_setopt(t->easy, option, value) : r)
 
 static CURLcode set_trust(struct transfer *t, const struct http_client_request *q)
 {
@@ -139,10 +155,10 @@ static bool transfer_iterate(struct transfer *t, int wait_ms)
         poll(NULL, 0, wait_ms);
         return true;
     }
-    if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+    if (libcurl.curl_multi_perform(t->multi, &running) != CURLM_OK)
         return false;
     t->done = running == 0;
-    return t->done || curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
+    return t->done || libcurl.curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
 }
 
 /* Runs until the transfer ends, the time is over, or the caller cancels it. */
@@ -165,7 +181,7 @@ static int run_until_done(struct transfer *t, const struct http_client_request *
         if (!transfer_iterate(t, left_ms < CANCEL_POLL_MS ? (int)left_ms : CANCEL_POLL_MS))
             return -EIO;
     }
-    const CURLMsg *message = curl_multi_info_read(t->multi, &left);
+    const CURLMsg *message = libcurl.curl_multi_info_read(t->multi, &left);
 
     if (!message || message->msg != CURLMSG_DONE)
         return -EIO;
@@ -181,12 +197,12 @@ static int transfer_run(struct transfer *t, const struct http_client_request *q,
 
     if (code != CURLE_OK)
         return -EINVAL;
-    if (curl_multi_add_handle(t->multi, t->easy) != CURLM_OK)
+    if (libcurl.curl_multi_add_handle(t->multi, t->easy) != CURLM_OK)
         return -ENOMEM;
     int r = run_until_done(t, q, &code);
 
     if (r == HTTP_CLIENT_OK) {
-        curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+        libcurl.curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
         /* A response still counts if its body is longer than our limit. */
         if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && ret->length == HTTP_CLIENT_BODY_MAX))
             ret->status = (int)status;
@@ -194,7 +210,8 @@ static int transfer_run(struct transfer *t, const struct http_client_request *q,
             r = HTTP_CLIENT_FAILED;
     }
     if (r != HTTP_CLIENT_OK) {
-        snprintf(ret->error, sizeof ret->error, "%s", t->error[0] ? t->error : curl_easy_strerror(code));
+        snprintf(ret->error, sizeof ret->error, "%s",
+                 t->error[0] ? t->error : libcurl.curl_easy_strerror(code));
         sanitise(ret->error);
     }
     return r;
@@ -205,10 +222,10 @@ static void *transfer_free(void *userdata)
     struct transfer *t = userdata;
 
     if (t->multi && t->easy)
-        curl_multi_remove_handle(t->multi, t->easy);
-    curl_easy_cleanup(t->easy);
-    curl_multi_cleanup(t->multi);
-    curl_slist_free_all(t->headers);
+        libcurl.curl_multi_remove_handle(t->multi, t->easy);
+    libcurl.curl_easy_cleanup(t->easy);
+    libcurl.curl_multi_cleanup(t->multi);
+    libcurl.curl_slist_free_all(t->headers);
     free(t);
     return NULL;
 }
@@ -231,9 +248,9 @@ static struct curl_slist *build_header_list(const struct http_client_request *q)
     struct curl_slist *list = NULL, *longer;
 
     for (size_t i = 0; q->headers && q->headers[i]; i++) {
-        longer = curl_slist_append(list, q->headers[i]);
+        longer = libcurl.curl_slist_append(list, q->headers[i]);
         if (!longer) {
-            curl_slist_free_all(list);
+            libcurl.curl_slist_free_all(list);
             return NULL;
         }
         list = longer;
@@ -243,14 +260,17 @@ static struct curl_slist *build_header_list(const struct http_client_request *q)
 
 int http_client_send(const struct http_client_request *q, struct http_client_response *ret)
 {
+    *ret = (struct http_client_response){};
+    if (libcurl_load())
+        return -ELIBACC;
     struct transfer *t = calloc(1, sizeof *t);
     int r = -ENOMEM;
 
-    *ret = (struct http_client_response){};
     if (!t)
         return r;
-    *t = (struct transfer){
-        .easy = curl_easy_init(), .multi = curl_multi_init(), .headers = build_header_list(q)};
+    *t = (struct transfer){.easy = libcurl.curl_easy_init(),
+                           .multi = libcurl.curl_multi_init(),
+                           .headers = build_header_list(q)};
     if (t->easy && t->multi && (t->headers || !q->headers || !q->headers[0]))
         r = transfer_run(t, q, ret);
     transfer_free_without_blocking(t);
@@ -262,37 +282,41 @@ int http_client_send(const struct http_client_request *q, struct http_client_res
 static bool has_part(CURLU *u, CURLUPart part)
 {
     char *text = NULL;
-    bool has = curl_url_get(u, part, &text, 0) == CURLUE_OK && text && text[0];
+    bool has = libcurl.curl_url_get(u, part, &text, 0) == CURLUE_OK && text && text[0];
 
-    curl_free(text);
+    libcurl.curl_free(text);
     return has;
 }
 
 static bool is_http_or_https(CURLU *u)
 {
     char *scheme = NULL;
-    bool ok = curl_url_get(u, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+    bool ok = libcurl.curl_url_get(u, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
               (strcasecmp(scheme, "http") == 0 || strcasecmp(scheme, "https") == 0);
 
-    curl_free(scheme);
+    libcurl.curl_free(scheme);
     return ok;
 }
 
 int http_client_url_check(const char *url, char *ret_reason, size_t size)
 {
-    CURLU *u = curl_url();
+    if (libcurl_load()) {
+        snprintf(ret_reason, size, "needs libcurl: %s", libcurl_load());
+        return 1;
+    }
+    CURLU *u = libcurl.curl_url();
     const char *reason = NULL;
 
     if (!u)
         reason = "cannot be checked: out of memory";
-    else if (curl_url_set(u, CURLUPART_URL, url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
+    else if (libcurl.curl_url_set(u, CURLUPART_URL, url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
              !has_part(u, CURLUPART_HOST))
         reason = "is not an address: write http://host/path or https://host/path";
     else if (!is_http_or_https(u))
         reason = "is neither http nor https";
     else if (has_part(u, CURLUPART_USER) || has_part(u, CURLUPART_PASSWORD))
         reason = "contains a user name or password, which would be shown with the URL";
-    curl_url_cleanup(u);
+    libcurl.curl_url_cleanup(u);
     if (!reason)
         return 0;
     snprintf(ret_reason, size, "%s", reason);

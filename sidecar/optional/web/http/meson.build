@@ -13,12 +13,12 @@ handlers_dep = declare_dependency(link_with: libhttp_handlers, include_directori
 
 # The server, on libmicrohttpd.
 libhttp = static_library('http', 'keypair.c', 'server.c', include_directories: inc_sidecar,
-  dependencies: [handlers_dep, dep_microhttpd, dep_threads])
+  dependencies: [handlers_dep, dep_microhttpd, library_dep])
 http_dep = declare_dependency(link_with: libhttp, include_directories: inc_sidecar,
-  dependencies: [handlers_dep, dep_microhttpd, dep_threads])
+  dependencies: [handlers_dep, dep_microhttpd, library_dep])
 
 # HTTP requests through libcurl, for threads that may wait.
 libhttp_client = static_library('http_client', 'client.c', include_directories: inc_sidecar,
-  dependencies: [dep_curl, dep_threads, util_dep])
+  dependencies: [dep_curl, library_dep, util_dep])
 http_client_dep = declare_dependency(link_with: libhttp_client, include_directories: inc_sidecar,
-  dependencies: [dep_curl, dep_threads, util_dep])
+  dependencies: [dep_curl, library_dep, util_dep])

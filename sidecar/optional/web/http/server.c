@@ -11,7 +11,17 @@
 
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/library.h"
 #include "util/parse.h"
+
+// clang-format off
+#define FUNCTIONS(X) \
+    X(MHD_add_connection) X(MHD_add_response_header) X(MHD_create_response_from_buffer) \
+    X(MHD_destroy_response) X(MHD_get_connection_info) X(MHD_get_daemon_info) X(MHD_get_timeout) \
+    X(MHD_queue_response) X(MHD_resume_connection) X(MHD_run) X(MHD_start_daemon) X(MHD_stop_daemon) \
+    X(MHD_suspend_connection)
+// clang-format on
+LIBRARY_DEFINE(mhd, "libmicrohttpd.so.12", FUNCTIONS);
 
 #define ACCEPT_BATCH 8 /* accepted per iteration; all are answered before newer ones can evict them */
 #define SLOT_COUNT                                                                                           \
@@ -50,20 +60,20 @@ struct http_server {
 static enum MHD_Result send_reply(struct MHD_Connection *connection, const struct handler_reply *r)
 {
     struct MHD_Response *response =
-        MHD_create_response_from_buffer(r->body.length, r->body.text, MHD_RESPMEM_MUST_COPY);
+        mhd.MHD_create_response_from_buffer(r->body.length, r->body.text, MHD_RESPMEM_MUST_COPY);
     enum MHD_Result result = MHD_NO;
 
     if (!response)
         return MHD_NO;
-    if (MHD_add_response_header(response, "Cache-Control", "no-store") == MHD_YES &&
-        (!r->type || MHD_add_response_header(response, "Content-Type", r->type) == MHD_YES) &&
-        (r->type || MHD_add_response_header(response, "Allow", "GET, HEAD, OPTIONS") == MHD_YES) &&
+    if (mhd.MHD_add_response_header(response, "Cache-Control", "no-store") == MHD_YES &&
+        (!r->type || mhd.MHD_add_response_header(response, "Content-Type", r->type) == MHD_YES) &&
+        (r->type || mhd.MHD_add_response_header(response, "Allow", "GET, HEAD, OPTIONS") == MHD_YES) &&
         (!r->security_policy ||
-         (MHD_add_response_header(response, "Content-Security-Policy", r->security_policy) == MHD_YES &&
-          MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") == MHD_YES)) &&
-        (!r->location[0] || MHD_add_response_header(response, "Location", r->location) == MHD_YES))
-        result = MHD_queue_response(connection, r->status, response);
-    MHD_destroy_response(response);
+         (mhd.MHD_add_response_header(response, "Content-Security-Policy", r->security_policy) == MHD_YES &&
+          mhd.MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") == MHD_YES)) &&
+        (!r->location[0] || mhd.MHD_add_response_header(response, "Location", r->location) == MHD_YES))
+        result = mhd.MHD_queue_response(connection, r->status, response);
+    mhd.MHD_destroy_response(response);
     return result;
 }
 
@@ -81,7 +91,7 @@ static enum MHD_Result send_allow_header(struct http_server *s, struct MHD_Conne
 static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+        mhd.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
 
     for (unsigned i = 0; info && i < SLOT_COUNT; i++)
         if (s->slots[i].fd == info->connect_fd)
@@ -98,7 +108,7 @@ static enum MHD_Result postpone_request(struct http_server *s, struct MHD_Connec
     if (!slot || slot->closing)
         return MHD_NO;
     slot->postponed = connection;
-    MHD_suspend_connection(connection);
+    mhd.MHD_suspend_connection(connection);
     return MHD_YES;
 }
 
@@ -133,7 +143,7 @@ static void on_completed(void *userdata, struct MHD_Connection *connection, void
                          enum MHD_RequestTerminationCode how)
 {
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+        mhd.MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
 
     (void)userdata;
     *seen = NULL;
@@ -205,7 +215,7 @@ static void accept_connections(struct http_server *s)
         if (oldest)
             close_slot(s, oldest);
         *slot = (struct slot){.fd = fd, .idle_since_ns = clocks_boot_ns()};
-        if (MHD_add_connection(s->daemon, fd, (struct sockaddr *)&address, size) != MHD_YES)
+        if (mhd.MHD_add_connection(s->daemon, fd, (struct sockaddr *)&address, size) != MHD_YES)
             slot->fd = -1; /* closed by the library */
     }
 }
@@ -231,6 +241,8 @@ int http_server_listen(const char *text, int *ret_fd)
 
     if (r < 0)
         return r;
+    if (mhd_load()) /* before the caller gives up its access to files */
+        return -ELIBACC;
     _cleanup_(closep) int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
@@ -250,26 +262,27 @@ static struct MHD_Daemon *start_mhd_daemon(struct http_server *s, const char *ce
                                    {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem no_tls[] = {{MHD_OPTION_END, 0, NULL}};
 
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
-                                SINGLE_THREAD_FLAG | (cert ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)SLOT_COUNT,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_CONNECTION_MEMORY,
-                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, s, MHD_OPTION_NOTIFY_CONNECTION,
-                            on_connection, s, MHD_OPTION_ARRAY, cert ? tls : no_tls, MHD_OPTION_END);
+    return mhd.MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
+                                    SINGLE_THREAD_FLAG | (cert ? MHD_USE_TLS : 0),
+                                0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT,
+                                (unsigned)SLOT_COUNT, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+                                HTTP_CONNECTION_MEMORY, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
+                                MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_ARRAY,
+                                cert ? tls : no_tls, MHD_OPTION_END);
 }
 
 static void resume_postponed(struct http_server *s)
 {
     for (unsigned i = 0; i < SLOT_COUNT; i++)
         if (s->slots[i].postponed)
-            MHD_resume_connection(steal_ptr(s->slots[i].postponed));
+            mhd.MHD_resume_connection(steal_ptr(s->slots[i].postponed));
 }
 
 static void stop_mhd_daemon(struct http_server *s)
 {
     resume_postponed(s); /* the library aborts otherwise */
     if (s->daemon)
-        MHD_stop_daemon(s->daemon);
+        mhd.MHD_stop_daemon(s->daemon);
 }
 
 int http_server_start(struct http_server *s, const char *cert, const char *key)
@@ -293,7 +306,8 @@ static int poll_timeout_ms(struct http_server *s, int timeout_ms)
     for (unsigned i = 0; i < SLOT_COUNT; i++)
         if (s->slots[i].postponed && timeout_ms > POSTPONED_RETRY_MS)
             timeout_ms = POSTPONED_RETRY_MS;
-    if (s->daemon && MHD_get_timeout(s->daemon, &library_ms) == MHD_YES && library_ms < (unsigned)timeout_ms)
+    if (s->daemon && mhd.MHD_get_timeout(s->daemon, &library_ms) == MHD_YES &&
+        library_ms < (unsigned)timeout_ms)
         return (int)library_ms;
     return timeout_ms;
 }
@@ -301,7 +315,7 @@ static int poll_timeout_ms(struct http_server *s, int timeout_ms)
 bool http_server_iterate(struct http_server *s, int timeout_ms)
 {
     const union MHD_DaemonInfo *info =
-        s->daemon ? MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
+        s->daemon ? mhd.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD) : NULL;
     struct pollfd fds[] = {{.fd = s->config.stop_fd, .events = POLLIN},
                            {.fd = info ? s->config.listen_fd : -1, .events = POLLIN},
                            {.fd = info ? info->epoll_fd : -1, .events = POLLIN}};
@@ -313,7 +327,7 @@ bool http_server_iterate(struct http_server *s, int timeout_ms)
         accept_connections(s);
     close_idle(s);
     resume_postponed(s);
-    MHD_run(s->daemon);
+    mhd.MHD_run(s->daemon);
     return true;
 }
 
@@ -321,6 +335,8 @@ bool http_server_iterate(struct http_server *s, int timeout_ms)
 
 int http_server_new(const struct http_config *config, struct http_server **ret)
 {
+    if (mhd_load())
+        return -ELIBACC;
     struct http_server *s = calloc(1, sizeof *s);
 
     if (!s)
