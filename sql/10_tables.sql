@@ -195,7 +195,52 @@ CREATE TABLE IF NOT EXISTS galera_lease.timer (
     covered_until DATETIME(3) NOT NULL COMMENT 'each time up to this one has run, or is in the history',
     stopped_at    DATETIME(3) NULL COMMENT 'the stop is confirmed: this epoch has started no later run',
     epoch         BIGINT UNSIGNED NOT NULL COMMENT 'of the leader that wrote the row',
+    next_at       DATETIME(3) NULL COMMENT 'the leader starts the next run then, and not sooner',
+    next_epoch    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'next_at counts only if this equals epoch',
+    noted_at      DATETIME(3) NULL COMMENT 'when the leader made this row',
+    paused_until  DATETIME(3) NULL COMMENT 'an operator waits for the end of the job, so no new run begins',
     PRIMARY KEY (lease, name)
+) ENGINE = InnoDB;
+
+-- The newest runs of each job: of a timer's unit, or of a command (R40). Each row carries the state of its job
+-- forward. The times are those of the member's wall clock.
+CREATE TABLE IF NOT EXISTS galera_lease.run (
+    lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    job         VARBINARY(255) NOT NULL,
+    epoch       BIGINT UNSIGNED NOT NULL,
+    number      BIGINT UNSIGNED NOT NULL COMMENT 'rises within an epoch; 0: a command',
+    member      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    started_at  DATETIME(3) NOT NULL,
+    duration_ms BIGINT UNSIGNED NULL,
+    outcome     ENUM('running', 'good', 'failed', 'killed', 'unknown') CHARACTER SET ascii NOT NULL,
+    exit_status SMALLINT UNSIGNED NULL COMMENT '128 plus the number of a signal',
+    cause       VARCHAR(63) NOT NULL DEFAULT '' COMMENT 'of a failure, if the status does not tell',
+    failures    INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'in a row; 0 after a good run, or alarm_ack',
+    is_news     BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'the first failure, or the first good run after one',
+    good_at     DATETIME(3) NULL COMMENT 'the start of the last good run',
+    PRIMARY KEY (lease, job, epoch, number)
+) ENGINE = InnoDB;
+
+-- The keys of run --once and --once-per (R38). Only its owner changes a row.
+CREATE TABLE IF NOT EXISTS galera_lease.run_key (
+    lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    name        VARBINARY(255) NOT NULL,
+    period      BIGINT UNSIGNED NOT NULL COMMENT 'of --once-per: its beginning, in seconds; else 0',
+    owner       BINARY(16) NOT NULL COMMENT 'the incarnation that has taken it',
+    member      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    epoch       BIGINT UNSIGNED NOT NULL,
+    taken_at    DATETIME(3) NOT NULL,
+    keep_until  DATETIME(3) NULL COMMENT 'NULL: until newer keys replace it',
+    state       ENUM('taken', 'running', 'ended', 'killed') CHARACTER SET ascii NOT NULL,
+    exit_status SMALLINT UNSIGNED NULL,
+    PRIMARY KEY (lease, name, period),
+    KEY run_key_age (lease, keep_until, epoch)
+) ENGINE = InnoDB;
+
+-- The leases that were made or used for commands (R38). Read it through the view command_leases.
+CREATE TABLE IF NOT EXISTS galera_lease.command_mark (
+    lease VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    PRIMARY KEY (lease)
 ) ENGINE = InnoDB;
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.

@@ -235,7 +235,8 @@ PROCEDURE galera_lease.write_timer(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
         IN timer_key VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin, IN new_job TEXT, IN new_outcome TEXT,
         IN new_started_at DATETIME(3), IN new_ended_at DATETIME(3), IN new_covered_until DATETIME(3),
-        IN new_stopped_at DATETIME(3), IN new_epoch BIGINT UNSIGNED)
+        IN new_stopped_at DATETIME(3), IN new_epoch BIGINT UNSIGNED, IN new_next_at DATETIME(3),
+        IN new_noted_at DATETIME(3))
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'for sidecars'
@@ -245,9 +246,9 @@ BEGIN
     CALL galera_lease.require_access(lease_key, TRUE);
     START TRANSACTION;
     INSERT INTO galera_lease.timer (lease, name, job, outcome, started_at, ended_at, covered_until,
-            stopped_at, epoch)
+            stopped_at, epoch, next_at, next_epoch, noted_at)
         VALUES (lease_key, timer_key, new_job, new_outcome, new_started_at, new_ended_at, new_covered_until,
-            new_stopped_at, new_epoch)
+            new_stopped_at, new_epoch, new_next_at, new_epoch, new_noted_at)
         ON DUPLICATE KEY UPDATE
             job = IF(epoch > new_epoch, job, new_job),
             outcome = IF(epoch > new_epoch, outcome, new_outcome),
@@ -255,6 +256,9 @@ BEGIN
             ended_at = IF(epoch > new_epoch, ended_at, new_ended_at),
             covered_until = IF(epoch > new_epoch, covered_until, new_covered_until),
             stopped_at = IF(epoch > new_epoch, stopped_at, new_stopped_at),
+            next_at = IF(epoch > new_epoch, next_at, new_next_at),
+            next_epoch = IF(epoch > new_epoch, next_epoch, new_epoch),
+            noted_at = IF(epoch > new_epoch, noted_at, new_noted_at),
             epoch = IF(epoch > new_epoch, epoch, new_epoch);
     SELECT ROW_COUNT() > 0 AS `changed`;
 END$$
@@ -267,10 +271,15 @@ PROCEDURE galera_lease.delete_timer(
     SQL SECURITY DEFINER
     COMMENT 'for sidecars'
 BEGIN
+    DECLARE job_key VARBINARY(255);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
     CALL galera_lease.require_access(lease_key, TRUE);
+    SELECT MAX(job) INTO job_key FROM galera_lease.timer WHERE lease = lease_key AND name = timer_key;
+    SELECT IF(COUNT(*) = 1, job_key, NULL) INTO job_key FROM galera_lease.timer
+        WHERE lease = lease_key AND CAST(job AS BINARY) = job_key;
     START TRANSACTION;
+    DELETE FROM galera_lease.run WHERE lease = lease_key AND job = job_key;
     DELETE FROM galera_lease.timer WHERE lease = lease_key AND name = timer_key;
     SELECT ROW_COUNT() > 0 AS `changed`;
 END$$
@@ -305,10 +314,11 @@ PROCEDURE galera_lease.prune_history(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'for sidecars: deletes some old requests and events'
+    COMMENT 'for sidecars: deletes some old requests, runs and events'
 BEGIN
     CALL galera_lease.require_access(lease_key, TRUE);
     CALL galera_lease.prune_requests(lease_key, days);
+    CALL galera_lease.prune_runs(lease_key, days);
     DELETE FROM galera_lease.event WHERE lease = lease_key AND at < UTC_TIMESTAMP(3) - INTERVAL days DAY
         AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100;
 END$$

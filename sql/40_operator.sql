@@ -293,14 +293,36 @@ BEGIN
     CALL galera_lease.ask('unhold', lease_name, NULL, NULL, NULL);
 END$$
 
+-- R37.6: a job that outlasts its period starts again at its end, so a wait for a gap would never end.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.pause_timers(IN lease_name TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'puts off the run that would follow a running job, for 10 s'
+BEGIN
+    DECLARE tries INT;
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+
+    CALL galera_lease.require_access(COALESCE(lease_name, ''), FALSE);
+    SET lease_key = LEFT(lease_name, 63);
+    CALL galera_lease.count_tries(tries);
+    attempt: LOOP BEGIN
+        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        UPDATE galera_lease.timer SET paused_until = UTC_TIMESTAMP(3) + INTERVAL 10 SECOND
+            WHERE lease = lease_key;
+        LEAVE attempt;
+    END; END LOOP;
+END$$
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.alarm_ack(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'acknowledges the alarms, the failed starts and the edits on followers'
+    COMMENT 'acknowledges the alarms, the failed starts and jobs, and the edits on followers'
 BEGIN
     DECLARE request_id BIGINT UNSIGNED;
-    DECLARE acknowledged, failed_starts, edits INT UNSIGNED;
+    DECLARE acknowledged, failed_starts, failed_jobs, edits INT UNSIGNED;
+    DECLARE live_epoch BIGINT UNSIGNED;
     DECLARE ack_time DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE tries INT;
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
@@ -314,6 +336,11 @@ BEGIN
         WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
     SELECT COUNT(*) INTO edits FROM galera_lease.member_detail
         WHERE lease = lease_key AND edited_files <> '' AND acked_digest <> edited_digest;
+    -- As in the view run_states.
+    SELECT COALESCE(MAX(epoch), 0) INTO live_epoch FROM galera_lease.lease WHERE name = lease_key
+        AND state <> 'free' AND renewed_at + INTERVAL ttl_ms DIV 1000 + 60 SECOND > UTC_TIMESTAMP(3);
+    SELECT COUNT(DISTINCT job) INTO failed_jobs FROM galera_lease.run WHERE lease = lease_key
+        AND (failures > 0 OR outcome = 'running' AND number = 0 AND epoch <> live_epoch);
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -323,14 +350,19 @@ BEGIN
             WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
         UPDATE galera_lease.member_detail SET acked_digest = edited_digest
             WHERE lease = lease_key AND edited_files <> '' AND acked_digest <> edited_digest;
+        UPDATE galera_lease.run SET failures = 0,
+            outcome = IF(outcome = 'running' AND epoch <> live_epoch, 'unknown', outcome)
+            WHERE lease = lease_key AND failed_jobs > 0
+            AND (failures > 0 OR outcome = 'running' AND number = 0 AND epoch <> live_epoch);
         LEAVE attempt;
     END; END LOOP;
     SELECT COUNT(*) INTO acknowledged FROM galera_lease.event
         WHERE lease = lease_key AND alarm = 1 AND acked_at = ack_time;
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-        outcome = IF(acknowledged + failed_starts + edits > 0,
+        outcome = IF(acknowledged + failed_starts + failed_jobs + edits > 0,
                      CONCAT('done: ', acknowledged, ' alarm(s) acknowledged',
                             IF(failed_starts > 0, CONCAT(', and ', failed_starts, ' failed start(s)'), ''),
+                            IF(failed_jobs > 0, CONCAT(', and ', failed_jobs, ' failed job(s)'), ''),
                             IF(edits > 0, CONCAT(', and edited files on ', edits, ' member(s)'), '')),
                      'refused: there is no open alarm')
         WHERE id = request_id;

@@ -207,6 +207,54 @@ FROM (SELECT m.*,
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = m.holder) s
 ORDER BY s.lease, s.name;
 
+-- Internal: the leases that serve commands (R38), and so have no holder between runs. This is the one place
+-- that knows a lease's kind. Each member of a command publishes the version 'run --', as 0.7.0 expects.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.command_leases AS
+SELECT l.name AS lease FROM galera_lease.lease l
+WHERE COALESCE((SELECT MIN(m.version = 'run --') FROM galera_lease.member m WHERE m.lease = l.name),
+               EXISTS (SELECT 1 FROM galera_lease.command_mark c WHERE c.lease = l.name));
+
+-- Internal: the table run. A run without an end is unknown once its epoch is over, or no longer renewed.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.run_states AS
+SELECT r.lease, r.job, r.epoch, r.number, r.member, r.started_at, r.duration_ms, r.exit_status, r.cause,
+       r.failures, r.good_at, r.outcome = 'running' AS is_open,
+       CONVERT(IF(r.outcome <> 'running' OR l.state <> 'free' AND l.epoch = r.epoch
+                      AND l.renewed_at + INTERVAL l.ttl_ms DIV 1000 + 60 SECOND > UTC_TIMESTAMP(3),
+                  r.outcome, 'unknown') USING utf8mb4) AS outcome
+FROM galera_lease.run r JOIN galera_lease.lease l ON l.name = r.lease;
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
+VIEW galera_lease.runs AS
+SELECT lease, CONVERT(job USING utf8mb4) AS job, epoch, member, started_at,
+       CAST(duration_ms / 1000 AS DECIMAL(14,3)) AS duration_s, outcome, exit_status, cause
+FROM galera_lease.run_states
+ORDER BY lease, epoch, number;
+
+-- Each job with its last result; before the first one, with the run that is under way. n is the newest run.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
+VIEW galera_lease.jobs AS
+SELECT n.lease AS lease, CONVERT(n.job USING utf8mb4) AS job, COALESCE(p.member, n.member) AS member,
+       COALESCE(p.started_at, n.started_at) AS started_at,
+       CAST(COALESCE(p.duration_ms, n.duration_ms) / 1000 AS DECIMAL(14,3)) AS duration_s,
+       IF(p.is_open, 'unknown', COALESCE(p.outcome, n.outcome)) AS outcome,
+       COALESCE(p.exit_status, n.exit_status) AS exit_status, COALESCE(p.cause, n.cause) AS cause,
+       n.failures + (n.number = 0 AND n.is_open AND n.outcome = 'unknown') AS failures,
+       n.good_at AS last_good_at, IF(n.outcome = 'running', n.member, NULL) AS running_on,
+       IF(n.outcome = 'running', n.started_at, NULL) AS running_since,
+       (SELECT MIN(t.next_at) FROM galera_lease.timer t WHERE t.lease = n.lease
+        AND CAST(t.job AS BINARY) = n.job AND t.next_epoch = t.epoch AND t.stopped_at IS NULL) AS next_at
+FROM galera_lease.run_states n
+LEFT JOIN galera_lease.run_states p ON n.outcome = 'running' AND p.lease = n.lease AND p.job = n.job
+    AND (p.epoch, p.number) = (SELECT b.epoch, b.number FROM galera_lease.run b
+                               WHERE b.lease = n.lease AND b.job = n.job
+                               AND (b.epoch, b.number) < (n.epoch, n.number)
+                               ORDER BY b.epoch DESC, b.number DESC LIMIT 1)
+WHERE NOT EXISTS (SELECT 1 FROM galera_lease.run a WHERE a.lease = n.lease AND a.job = n.job
+                  AND (a.epoch, a.number) > (n.epoch, n.number))
+ORDER BY n.lease, n.job;
+
 -- One row for each lease that has been without a working controller for longer than its promised time. The
 -- same rules as sidecar/report/rules_leader.c. h is the last holder, and f the member of the newest start.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
@@ -245,7 +293,8 @@ FROM (SELECT a.*,
                 AND f.start_result = 'failed'
                 AND f.start_epoch + (l.state <> 'free' AND hd.member IS NOT NULL) >= l.epoch
             LEFT JOIN galera_lease.stalled_leases w ON w.lease = l.name
-            WHERE l.stopped_at IS NULL AND l.retired_at IS NULL AND w.lease IS NULL) a) o
+            WHERE l.stopped_at IS NULL AND l.retired_at IS NULL AND w.lease IS NULL
+            AND NOT EXISTS (SELECT 1 FROM galera_lease.command_leases c WHERE c.lease = l.name)) a) o
 WHERE o.kind IS NOT NULL
 ORDER BY o.lease;
 

@@ -16,7 +16,7 @@ libdb = static_library('db',
   'sql/cluster_view.c',
   'sql/dialect.c', 'sql/dialect_mariadb.c', 'sql/dialect_mysql.c', 'sql/drill.c', 'sql/failback.c',
   'sql/file_drift.c', 'sql/member_detail.c', 'sql/offer.c', 'sql/previous.c', 'sql/pulse.c',
-  'sql/request_outcome.c', 'sql/rows.c',
+  'sql/request_outcome.c', 'sql/rows.c', 'sql/run.c', 'sql/run_key.c',
   'sql/shared_time.c', 'sql/statement.c', 'sql/table.c', 'sql/timer.c', 'sql/version.c',
   include_directories: inc_sidecar, dependencies: db_deps)
 db_dep = declare_dependency(link_with: libdb, include_directories: inc_sidecar, dependencies: db_deps)

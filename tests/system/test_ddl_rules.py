@@ -40,6 +40,9 @@ NOT_COMMITTED = (
     "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce = LEFT",
     # Only if the procedure add_lease is missing.
     "database/schema/sink.c: INSERT INTO galera_lease.lease",
+    # Only if a lease changes its kind. That table has no foreign key.
+    "database/schema/sink.c: INSERT IGNORE INTO galera_lease.command_mark",
+    "database/schema/sink.c: DELETE FROM galera_lease.command_mark",
     # Only for an upgraded account, or after a restore. These tables have no foreign key.
     "database/schema/access.c: INSERT IGNORE INTO galera_lease.sidecar_account (name) SELECT User",
     "database/schema/access.c: DELETE FROM galera_lease.lease_access",

@@ -245,5 +245,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
         kept = {grant for grant in before.pop(role) if not RETIRED.search(str(grant))}
         assert kept <= after[role] and all("EXECUTE" in grant for (grant,) in after[role] - kept), role
     for name, rows in before.items():
-        kept = [row for row in after[name] if "`dump_mark`" not in row]
+        kept = [
+            row for row in after[name] if not re.search("`(dump_mark|next_\\w+|noted_at|paused_until)`", row)
+        ]
         assert sorted(set(kept) ^ set(rows)) == [] and len(kept) == len(rows), name

@@ -209,6 +209,8 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         rehearsal_suspect(&client->rehearsal, endpoint);
     if (role == CLIENT_CONTROLLER)
         controller_node_record_read(&client->controller_node, &client->route, result);
+    else
+        controller_node_record_first_read(&client->controller_node, &client->route, endpoint, result);
     /*
      * The lease connection has answered first. If it is still open, even after a conflict, the spare does not
      * replace it.

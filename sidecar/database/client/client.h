@@ -53,6 +53,7 @@ struct client_config {
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
     bool experimental_pxc;
+    bool defers_spare;  /* until the first client_tick() */
     bool has_quick_ttl; /* reads and surveys then fetch what R15.20 needs */
     size_t controller;  /* index of the endpoint that the controller uses, or CLIENT_ANY_ENDPOINT */
     char user[ENDPOINT_USER_MAX + 1];
@@ -111,6 +112,7 @@ struct client_answer {
     const char *endpoint;
     uint64_t instance; /* identifies the server process; 0: none answered */
     uint64_t instance_up_ns;
+    uint64_t view;        /* of the cluster, when this connection logged in */
     struct lease_row row; /* for a read that answered OK */
     struct pulse_answer probe;
     uint32_t probe_endpoint;            /* index of the endpoint that answered the probe */

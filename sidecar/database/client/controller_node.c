@@ -107,6 +107,16 @@ void controller_node_record_read(struct controller_node *node, const struct rout
             !session_parse_writable(table_text(result->table, 0, 1)) && !has_recent_commit(node, route);
 }
 
+void controller_node_record_first_read(struct controller_node *node, const struct route *route,
+                                       size_t endpoint, const struct worker_result *result)
+{
+    bool is_own = endpoint == route->config->controller || route->config->controller == CLIENT_ANY_ENDPOINT;
+
+    if (route->now_ns == 0 && is_own && result->kind == WORKER_READ && !result->error &&
+        result->facts.writable)
+        node->tested = node->reachable = true;
+}
+
 void controller_node_record_background_result(struct controller_node *node, const struct route *route,
                                               const struct worker_result *result)
 {

@@ -44,3 +44,7 @@ void controller_node_record_read(struct controller_node *node, const struct rout
 /* Handles a result from the background connection. */
 void controller_node_record_background_result(struct controller_node *node, const struct route *route,
                                               const struct worker_result *result);
+
+/* Before the first tick, a read on the lease connection stands for the test (R38.7). */
+void controller_node_record_first_read(struct controller_node *node, const struct route *route,
+                                       size_t endpoint, const struct worker_result *result);

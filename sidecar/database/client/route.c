@@ -458,7 +458,9 @@ void route_init(struct route *route, const struct client_config *config, int epo
 {
     *route = (struct route){.config = config, .epoll_fd = epoll_fd};
     snprintf(route->extra_condition, sizeof(route->extra_condition), "%s", extra_condition);
-    open_spare(route, route_next_endpoint(route, 0));
+    route->connections[CLIENT_SPARE].endpoint = route_next_endpoint(route, 0);
+    if (!config->defers_spare)
+        open_spare(route, route_next_endpoint(route, 0));
 }
 
 void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_MAX])

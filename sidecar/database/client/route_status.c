@@ -123,6 +123,7 @@ void route_fill_answer(const struct route *route, size_t endpoint, const struct 
     answer->endpoint = route->config->endpoints[endpoint].text;
     answer->instance = result->facts.instance;
     answer->instance_up_ns = result->facts.up_ns;
+    answer->view = result->facts.view;
 }
 
 void route_get_status(const struct route *route, struct client_status *ret_status)

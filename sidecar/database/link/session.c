@@ -53,7 +53,7 @@ static bool read_status(struct link *link, struct worker_result *result)
     if (!link_run_auxiliary(
             link,
             "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_gcomm_uuid', 'wsrep_cluster_status', "
-            "'wsrep_cluster_state_uuid', 'wsrep_local_state_comment', 'Uptime', "
+            "'wsrep_cluster_state_uuid', 'wsrep_local_state_comment', 'wsrep_cluster_conf_id', 'Uptime', "
             "'Innodb_master_thread_active_loops', 'Innodb_master_thread_idle_loops')",
             result, &table))
         return false;
@@ -67,6 +67,8 @@ static bool read_status(struct link *link, struct worker_result *result)
             utf8_copy(f->cluster, sizeof(f->cluster), text);
         else if (strcasecmp(name, "wsrep_local_state_comment") == 0)
             f->synced = strcmp(text, "Synced") == 0;
+        else if (strcasecmp(name, "wsrep_cluster_conf_id") == 0)
+            table_u64(table, i, 1, &f->view);
         else if (strcasecmp(name, "Uptime") == 0 && table_u64(table, i, 1, &value))
             uptime = value;
         else if (table_u64(table, i, 1, &value) && value < UINT32_MAX)

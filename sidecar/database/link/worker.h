@@ -76,6 +76,7 @@ struct worker_config {
  */
 struct worker_facts {
     uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
+    uint64_t view;     /* wsrep_cluster_conf_id at the login */
     /*
      * A lower bound of the server's uptime that does not depend on its wall clock. It is the smaller of
      * Uptime and the InnoDB master thread's loops (active + idle), minus 2 s, minus 10 % for a slewed clock.

@@ -40,6 +40,7 @@ struct schema_plan {
     enum schema_scope scope;
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
+    bool for_commands; /* the lease has no controller (R38) */
     /* sidecar_local is a second account for logins on a unix socket, if those do not get sidecar.host. */
     struct schema_account sidecar, sidecar_local;
     struct schema_account operator_, reader;

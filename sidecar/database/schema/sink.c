@@ -155,6 +155,18 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
  * Creates the lease by the procedure add_lease. If that is denied, inserts only the lease row; the first
  * claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
  */
+/* The last release's schema lacks the table. The first run of a command marks its lease, too. */
+static int mark_kind(struct sink *sink, const char *step, const struct schema_plan *plan)
+{
+    int r =
+        plan->for_commands
+            ? sink_runf(sink, step, "INSERT IGNORE INTO galera_lease.command_mark (lease) VALUES ('%s')",
+                        plan->lease)
+            : sink_runf(sink, step, "DELETE FROM galera_lease.command_mark WHERE lease = '%s'", plan->lease);
+
+    return r == SCHEMA_FAILED && answer_absent(sink->error->error) ? 0 : r;
+}
+
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {
     char step[SCHEMA_STEP_SIZE];
@@ -165,6 +177,8 @@ int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
     int r =
         sink_runf(sink, step, "CALL galera_lease.add_lease('%s', %" PRIu32 ")", plan->lease, plan->ttl_ms);
 
+    if (r == 0)
+        return mark_kind(sink, step, plan);
     if (r != SCHEMA_FAILED || !answer_procedure_missing(sink->error->error))
         return r;
     return sink_runf(sink, step,

@@ -40,6 +40,9 @@ static const struct condition_log unlisted_node = {
 static const struct condition_log quick_unused = {
     "quick-ttl-unused", "This member does not use its quick ttl. A failover can take the whole ttl", NULL,
     "Nothing is known to keep this member from using its quick ttl any more"};
+static const struct condition_log timer_idle = {"timer-idle",
+                                                "A timer has no next run, so its job will not run again",
+                                                NULL, "No timer is known to lack its next run any more"};
 
 static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_NONE] = {""},
@@ -87,6 +90,8 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_QUICK_UNUSED] = {"quick-ttl-unused", EFFECT_WARNS,
                                 "It does not use its quick_ttl, so a failover takes up to ", NULL,
                                 &quick_unused},
+    [CONDITION_TIMER_IDLE] = {"timer-idle", EFFECT_WARNS, "Its timer ", " should repeat, but has no next run",
+                              &timer_idle},
     [CONDITION_HTTP] = {"http-off", EFFECT_WARNS, "It does not serve HTTP at "},
 
     [CONDITION_WITHHELD] = {"withheld", EFFECT_STEP},

@@ -49,6 +49,7 @@ enum condition_code {
     CONDITION_ADDRESS_STALE,
     CONDITION_UNLISTED_NODE, /* a new database node has ended the holder's pulses (R15.16) */
     CONDITION_QUICK_UNUSED,  /* a failover takes the ttl, in spite of quick_ttl (R15.23) */
+    CONDITION_TIMER_IDLE,    /* a timer that should repeat has no next run (R37.9) */
     CONDITION_HTTP,          /* it cannot listen at http_listen */
 
     /* The member does not add a new floating IP, which may be in use elsewhere (R19). */

@@ -79,7 +79,8 @@ static const struct replacement {
      "WHERE FIND_IN_SET(id, $2) AND lease = $1 AND claimed_by = $3 AND outcome = ''"},
     {"write_timer(",
      "INSERT INTO galera_lease.timer (lease, name, job, outcome, started_at, ended_at, covered_until, "
-     "stopped_at, epoch) VALUES ($*) ON DUPLICATE KEY UPDATE job = IF(epoch > $9, job, VALUES(job))"
+     "stopped_at, epoch) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) "
+     "ON DUPLICATE KEY UPDATE job = IF(epoch > $9, job, VALUES(job))"
      OF_LATER_EPOCH(outcome) OF_LATER_EPOCH(started_at) OF_LATER_EPOCH(ended_at)
      OF_LATER_EPOCH(covered_until) OF_LATER_EPOCH(stopped_at) OF_LATER_EPOCH(epoch)},
     {"delete_timer(", "DELETE FROM galera_lease.timer WHERE lease = $1 AND name = $2"},

@@ -98,6 +98,14 @@ struct rows_member {
     char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
 };
 
+/* What the member of `run -- COMMAND` publishes as its controller's version (R38.2). */
+#define ROWS_COMMAND_VERSION "run --"
+
+static inline bool rows_member_runs_command(const struct rows_member *member)
+{
+    return strcmp(member->version, ROWS_COMMAND_VERSION) == 0;
+}
+
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
 {
     return strcmp(member->role, role) == 0;

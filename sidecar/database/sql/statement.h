@@ -18,6 +18,11 @@
 /* Ends the call of a procedure that answers whether it has changed a row, and leaves the commit to us. */
 #define STATEMENT_COMMIT "; COMMIT"
 
+#define STATEMENT_NOTHING_SQL "DO 0"
+
+/* Deletes the members of commands that have ended. Takes the lease. */
+#define STATEMENT_PRUNE_MEMBERS_SQL "CALL galera_lease.prune_members('%s')"
+
 #define STATEMENT_HANDOVERS_MAX 5
 #define STATEMENT_HISTORY_MAX   40
 #define STATEMENT_ALARMS_MAX    20

@@ -9,7 +9,9 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-enum { NAME, JOB, OUTCOME, EPOCH, STARTED, ENDED, COVERED, STOPPED };
+enum { NAME, JOB, OUTCOME, EPOCH, STARTED, ENDED, COVERED, STOPPED, NEXT, NOTED, PAUSED };
+
+#define PROMISE_MARGIN_MS 1000
 
 static const char *const outcomes[] = {"none", "running", "ended", "killed", "unknown"};
 
@@ -24,6 +26,9 @@ bool timer_decode(const struct table *t, size_t row, struct timer_row *ret)
     table_u64(t, row, STARTED, &ret->started_ms);
     table_u64(t, row, ENDED, &ret->ended_ms);
     table_u64(t, row, STOPPED, &ret->stopped_ms);
+    table_u64(t, row, NEXT, &ret->next_ms);
+    table_u64(t, row, NOTED, &ret->noted_ms);
+    table_u64(t, row, PAUSED, &ret->paused_ms);
     return table_u64(t, row, EPOCH, &ret->epoch) && table_u64(t, row, COVERED, &ret->covered_ms);
 }
 
@@ -51,6 +56,8 @@ int timer_write_statement(char *buffer, size_t size, const char *lease, const st
     statement_add_time(&s, row->covered_ms);
     statement_add_time(&s, row->stopped_ms);
     strbuf_add(&s, ", %" PRIu64, row->epoch);
+    statement_add_time(&s, row->next_ms);
+    statement_add_time(&s, row->noted_ms);
     return statement_end_with_commit(&s);
 }
 
@@ -67,12 +74,25 @@ int timer_delete_statement(char *buffer, size_t size, const char *lease, const c
 }
 
 /*
- * A confirmed stop proves more than the end of the lease does, but only if no other start has followed it.
- * Such a start may have left no row: its leader was lost at once, or is older, or its commits were lost.
+ * A confirmed stop or a promise proves more than the end of the lease does, but only if no other start has
+ * followed it. Such a start may have left no row: its leader was lost at once, or is older, or its commits
+ * were lost.
  */
+static bool is_last_word(const struct timer_row *row, uint64_t written_ms, const struct timer_claim *claim)
+{
+    return row->epoch + 1 == claim->epoch && written_ms > claim->doubt_ms;
+}
+
 uint64_t timer_quiet_since_ms(const struct timer_row *row, const struct timer_claim *claim)
 {
-    bool was_last = row->epoch + 1 == claim->epoch && row->stopped_ms > claim->doubt_ms;
+    bool was_stopped = is_last_word(row, row->stopped_ms, claim);
+    bool was_early =
+        is_last_word(row, row->noted_ms, claim) && row->next_ms > claim->vacant_ms + PROMISE_MARGIN_MS;
 
-    return was_last ? row->covered_ms : max_u64(row->covered_ms, claim->vacant_ms);
+    return was_stopped || was_early ? row->covered_ms : max_u64(row->covered_ms, claim->vacant_ms);
+}
+
+uint64_t timer_led_until_ms(const struct timer_row *row, const struct timer_claim *claim)
+{
+    return is_last_word(row, row->stopped_ms, claim) ? row->stopped_ms : claim->vacant_ms;
 }

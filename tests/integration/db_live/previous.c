@@ -12,7 +12,8 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define LEASE "twice"
+#define LEASE         "twice"
+#define TIMER_COLUMNS 9 /* that the last release has */
 
 /* Sends the statement that @builder makes, which must change a row or not, as @changes says. */
 #define WRITE(changes, builder, ...)                                                                         \
@@ -22,7 +23,7 @@
         write_and_record(run, sql, changes);                                                                 \
     } while (0)
 
-struct run {
+struct pass {
     struct blocking *db;
     bool is_previous;
     unsigned step;
@@ -38,7 +39,7 @@ static const char *where(const char *table)
     return strcmp(table, "lease") == 0 ? "name = '" LEASE "'" : "lease = '" LEASE "'";
 }
 
-static void record_table(struct run *run, const char *table)
+static void record_table(struct pass *run, const char *table)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         run->db, "SELECT * FROM galera_lease.%s WHERE %s ORDER BY 1, 2", table, where(table));
@@ -46,12 +47,13 @@ static void record_table(struct run *run, const char *table)
 
     assert_non_null(t);
     for (size_t row = 0; row < t->rows; row++)
-        for (size_t column = skipped; column < t->columns; column++)
+        for (size_t column = skipped; column < (strcmp(table, "timer") == 0 ? TIMER_COLUMNS : t->columns);
+             column++)
             strbuf_add(&run->record, "%s|", table_text_or_null(t, row, column) ?: "NULL");
 }
 
 /* Each step has its own time, so a column that keeps an earlier one shows. */
-static void write_and_record(struct run *run, const char *sql, bool changes)
+static void write_and_record(struct pass *run, const char *sql, bool changes)
 {
     char previous[WORKER_SQL_MAX];
     uint64_t changed = 0;
@@ -66,7 +68,7 @@ static void write_and_record(struct run *run, const char *sql, bool changes)
     strbuf_add(&run->record, "\n");
 }
 
-static void write_lease(struct run *run)
+static void write_lease(struct pass *run)
 {
     struct lease_version from = {.epoch = 3, .counter = 5, .nonce = first};
     struct lease_row to = {.version = from,
@@ -98,7 +100,7 @@ static void write_lease(struct run *run)
     WRITE(true, statement_write_lease, LEASE_WRITE_RELEASE, &from, &to, NULL, STATEMENT_UNMARK);
 }
 
-static void write_member(struct run *run)
+static void write_member(struct pass *run)
 {
     const struct statement_heartbeat full = {1,
                                              2,
@@ -134,7 +136,7 @@ static void write_member(struct run *run)
     WRITE(true, member_detail_statement, "n1", "0.8.0", &(struct member_detail){.down_ms = 9}, 1800000000000);
 }
 
-static void write_history(struct run *run)
+static void write_history(struct pass *run)
 {
     const struct statement_event event = {1, 1000, -2, 3, NULL, "rogue", "why", true, 4, "stop", "stored"};
     const struct timer_row earlier = {"t", "j1", TIMER_RUNNING, 1, 1000, 0, 1000, 0};
@@ -157,7 +159,7 @@ static void write_history(struct run *run)
     WRITE(false, statement_prune_events, 100000);
 }
 
-static void run_all(struct run *run)
+static void run_all(struct pass *run)
 {
     for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
         exec_expect(run->db, FORMAT(128, "DELETE FROM galera_lease.%s WHERE %s", tables[i], where(tables[i])),
@@ -192,7 +194,7 @@ static void test_old_texts_leave_the_same_rows(void **state)
     assert_int_equal(schema_apply(db, &plan, step, &error), SCHEMA_OK);
     exec_expect(db, "INSERT IGNORE INTO galera_lease.lease_access VALUES ('root', '" LEASE "')", 0);
     for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
-        struct run run = {.db = db, .is_previous = i == 1};
+        struct pass run = {.db = db, .is_previous = i == 1};
 
         strbuf_init(&run.record, records[i], sizeof records[i]);
         run_all(&run);

@@ -8,12 +8,56 @@ def write_lease(epoch):
     )
 
 
+def many(count):
+    digits = "(SELECT 0 AS d" + "".join(f" UNION SELECT {d}" for d in range(1, 10)) + ")"
+    number = "a.d + 10 * b.d + 100 * c.d + 1000 * e.d + 10000 * f.d"
+    tables = ", ".join(f"{digits} {name}" for name in "abcef")
+    return f"(SELECT {number} + 1 AS n FROM {tables} WHERE {number} < {count}) numbers"
+
+
+def write_key(period, state):
+    return f"CALL write_key('a', 'k', {period}, 'r', 'm1', 1, NULL, '{state}', 0)", "COMMIT"
+
+
+def write_run(epoch, outcome):
+    return f"CALL write_run('a', 'j', {epoch}, 0, 'm1', NOW(), 1, '{outcome}', 0, '')", "COMMIT"
+
+
+INSERT_KEYS = "INSERT INTO run_key (lease, name, period, owner, member, epoch, taken_at, keep_until, state) "
+JOB_CALLS = (
+    "CALL write_run('a', 'first', 1, 0, 'm1', NOW(), 1, 'good', 0, '')",
+    "COMMIT",
+    "INSERT INTO run (lease, job, epoch, number, member, started_at, outcome) "
+    f"SELECT 'a', 'j', 0, n, 'm1', '2000-01-01', 'good' FROM {many(4050)}",
+    *write_run(1, "failed"),
+    *write_run(2, "good"),
+    *write_run(3, "failed"),
+    "CALL alarm_ack('a', 'x')",
+    INSERT_KEYS + f"SELECT 'a', 'k', n, 'r', 'm1', 1, NOW(), '2000-01-01', 'ended' FROM {many(1010)}",
+    INSERT_KEYS + f"SELECT 'a', n, 0, 'r', 'm1', n, NOW(), NULL, 'ended' FROM {many(10010)}",
+    *write_key(2000, "taken"),
+    *write_key(2000, "free"),
+    *write_key(2000, "taken"),
+    *write_key(2000, "running"),
+    "CALL prune_runs('a', 1)",
+    "INSERT INTO timer SET lease = 'a', name = 'j', job = 'j', outcome = 'none', covered_until = NOW(), "
+    "epoch = 1",
+    "CALL pause_timers('a')",
+    "CALL delete_timer('a', 'j')",
+    "COMMIT",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role, version) "
+    "VALUES ('a', 'c1', 'x', 1, 0, '2000-01-01', 'ended', 'run --')",
+    "INSERT INTO member_detail SET lease = 'a', member = 'c1', sidecar = ''",
+    "CALL prune_members('a')",
+)
+
 # Each write of each procedure changes a row here. The other statements prepare that.
 CALLS = (
     "CALL add_lease('a', 10000)",
     "INSERT INTO lease_access VALUES ('root', 'a')",
     "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, ready_at, priority) "
     "VALUES ('a', 'm1', 'x', 1, 0, NOW(), NOW(), 0), ('a', 'm2', 'x', 1, 0, NOW(), NOW(), 0)",
+    *JOB_CALLS,
     "CALL stop('a', 'x')",
     "CALL start_with_hold('a', 60, 'x')",
     "CALL switchover('a', 'm1', '')",

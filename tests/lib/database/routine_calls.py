@@ -11,6 +11,10 @@ ROWS = (
     "VALUES ({lease}, 'm1', 'r', 1, 7, UTC_TIMESTAMP(), 'leader', 0), "
     "({lease}, 'm2', 'r', 1, 7, UTC_TIMESTAMP(), 'follower', 0), "
     "({lease}, 'm3', 'r', 1, 7, NOW(), 'ended', 0)",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role, version) "
+    "VALUES ({lease}, 'c1', 'r', 1, 7, '2000-01-01', 'ended', 'run --')",
+    "INSERT INTO run SET lease = {lease}, job = 'old', epoch = 1, number = 1, member = 'm1', "
+    "started_at = '2000-01-01', outcome = 'good'",
     "INSERT INTO member_detail (lease, member, sidecar) VALUES ({lease}, 'm1', '')",
     "INSERT INTO request (id, lease, action, epoch, who, asked_at, claimed_by, outcome, origin, drill_id) "
     "VALUES ({id}1, {lease}, 'hold', 7, 'x', UTC_TIMESTAMP(), '', '', 'operator', 0), "
@@ -45,6 +49,7 @@ FOR_OPERATORS = {
     "restart": Call("{lease}, ''"),
     "hold": Call("{lease}, 60, 'x'"),
     "unhold": Call("{lease}"),
+    "pause_timers": Call("{lease}"),
     "alarm_ack": Call("{lease}, 'x'"),
     "forget_member": Call("{lease}, 'm3', ''"),
     "release_stopped": Call("{lease}, 7, 'x'"),
@@ -71,7 +76,10 @@ FOR_SIDECARS = {
     "claim_request": Call("{lease}, 11, 'm1'"),
     "finish_request": Call("{lease}, 12, 'm1', 'done'"),
     "abandon_requests": Call("{lease}, '12', 'm1', 'unknown'"),
-    "write_timer": Call("{lease}, 't', '', 'ended', NULL, NULL, NOW(), NULL, 7"),
+    "write_timer": Call("{lease}, 't', '', 'ended', NULL, NULL, NOW(), NULL, 7, NULL, NOW()"),
+    "write_run": Call("{lease}, 'j', 7, 0, 'm1', NOW(), 1, 'good', 0, ''"),
+    "write_key": Call("{lease}, 'k', 0, 'r', 'm1', 7, NULL, 'taken', NULL"),
+    "prune_members": Call("{lease}"),
     "delete_timer": Call("{lease}, 't'"),
     "prune_requests": Call("{lease}, 1"),
     "prune_history": Call("{lease}, 1"),
@@ -106,6 +114,7 @@ INTERNAL = {
     "add_lease": Call("'new', 6000"),
     "raise_epoch": Call("{lease}, 9"),
     "forget_dumped_work": Call("{lease}"),
+    "prune_runs": Call("{lease}, 1"),
     "choose_epoch": reads("{lease}, @epoch"),
     "move_epoch": Call("{lease}, 9"),
     "repair_version": Call("{lease}", STOPPED),
