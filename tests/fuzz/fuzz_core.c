@@ -170,6 +170,7 @@ static void answer_probe(struct world *w, struct input *in, struct lease_event *
     e->type = LEASE_EVENT_PROBE;
     e->probe.id = w->probe.probe.id - (how == 0xff);
     e->probe.ok = how != 0xfe;
+    e->probe.remembered = w->config.takes_turns && (how & 0xe0) == 0xc0;
     e->probe.endpoint = how & 1 ? (uint32_t)take_number(in, next) : next;
     e->probe.instance = how & 2 ? take_number(in, 1) : next + 1;
     e->probe.view = how & 4 ? take_number(in, 1) : 1;
@@ -333,6 +334,9 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->type = what >= 0xd0 ? LEASE_EVENT_PART_ENDED : LEASE_EVENT_TICK;
         e->ended.dead = what >= 0xf0;
         e->ended.requested = what == 0xdf;
+        e->ended.finished = w->config.takes_turns && what == 0xef;
+        if (w->config.takes_turns && what < 0x40)
+            *e = (struct lease_event){.type = LEASE_EVENT_QUEUE, .now = e->now, .queue.ahead = what >> 4};
         break;
     default: e->type = LEASE_EVENT_TICK; break;
     }
@@ -401,6 +405,7 @@ static void configure(struct world *w, struct input *in)
     w->config.settings.max_restarts = b >> 3 & 3;
     w->config.settings.max_check_failures = 1 + (b >> 5 & 1);
     w->config.prechecked = w->config.asks_host = b & 64;
+    w->config.takes_turns = (b & 67) == 3;
     w->config.settings.require_match = b & 128;
     w->config.settings.restart_window_ns = LEASE_NS_PER_S * 30;
     w->config.settings.start_timeout_ns = c & 2 ? LEASE_NS_PER_S * 20 : 0;

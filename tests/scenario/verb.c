@@ -188,14 +188,30 @@ static int verb_health(struct play *p, char *words[], unsigned count, const char
     return 0;
 }
 
-static int verb_ended(struct play *p, char *words[], unsigned count, const char **ret_error)
+static int feed_parsed(struct play *p, const char *name, char *words[], unsigned count,
+                       const char **ret_error)
 {
     static struct trace_event t;
-    int r = verb_parse("ended", words, count, &t, ret_error);
+    int r = verb_parse(name, words, count, &t, ret_error);
 
     if (r == 0)
         play_feed(p, &t.event);
     return r;
+}
+
+static int verb_ended(struct play *p, char *words[], unsigned count, const char **ret_error)
+{
+    return feed_parsed(p, "ended", words, count, ret_error);
+}
+
+static int verb_queue(struct play *p, char *words[], unsigned count, const char **ret_error)
+{
+    return feed_parsed(p, "queue", words, count, ret_error);
+}
+
+static int verb_probe(struct play *p, char *words[], unsigned count, const char **ret_error)
+{
+    return feed_parsed(p, "probe", words, count, ret_error);
 }
 
 /* The worker answers the last order, unless the line names another id. */
@@ -298,6 +314,8 @@ static const struct {
     {"ended", verb_ended, false},
     {"files", verb_files, false},
     {"stop", verb_stop, false},
+    {"queue", verb_queue, false},
+    {"probe", verb_probe, false},
     {"host-stays", verb_host_stays, false},
     {"wait", verb_wait, true},
     {"run", verb_run, false},

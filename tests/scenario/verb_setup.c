@@ -56,6 +56,8 @@ static int config_word(struct play *p, const char *word)
         p->config.endpoint_count = (uint32_t)value;
     else if (strcmp(word, "prechecked") == 0)
         p->config.prechecked = true;
+    else if (strcmp(word, "takes_turns") == 0)
+        p->config.takes_turns = true;
     else if (strcmp(word, "asks_host") == 0)
         p->config.asks_host = true;
     else if (strcmp(word, "address_only") == 0)

@@ -114,6 +114,7 @@ static void random_probe(struct lease_event *e)
     e->probe.instance = random_number();
     e->probe.view = random_number();
     e->probe.size = (uint32_t)random_number();
+    e->probe.remembered = random_below(2);
 }
 
 static void random_members(struct trace_event *t, struct lease_event *e)
@@ -174,7 +175,7 @@ static void random_event(struct trace_event *t)
     struct lease_event *e = &t->event;
 
     memset(t, 0, sizeof *t);
-    e->type = random_below(LEASE_EVENT_HOST_STAYS + 1);
+    e->type = random_below(LEASE_EVENT_QUEUE + 1);
     e->now.fast_ns = random_number();
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     random_nonce(e->entropy);
@@ -231,7 +232,9 @@ static void random_event(struct trace_event *t)
         e->ended.dead = random_below(2);
         e->ended.requested = random_below(2);
         e->ended.upgrading = random_below(2);
+        e->ended.finished = random_below(2);
         break;
+    case LEASE_EVENT_QUEUE: e->queue.ahead = (uint32_t)random_number(); break;
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_HOST_STAYS:
     case LEASE_EVENT_SHUTDOWN: break;

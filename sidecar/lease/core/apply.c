@@ -246,6 +246,8 @@ static void apply_health(struct lease *l, const struct lease_event *e)
  */
 static void apply_part_ended(struct lease *l, const struct lease_event *e)
 {
+    if (e->ended.finished)
+        l->controller.finished = l->shutting_down = true;
     l->restart.upgrading = l->restart.upgrading || e->ended.upgrading;
     if (e->ended.requested && (l->role == LEASE_LEADER || l->role == LEASE_PROMOTING))
         l->restart.requested = true;
@@ -298,6 +300,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_PROBE: node_list_apply_probe(l, e, out); break;
     case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
     case LEASE_EVENT_HOST_STAYS: l->host.answered = l->host.until_fast_ns != 0; break;
+    case LEASE_EVENT_QUEUE: l->election.ahead = e->queue.ahead; break;
     case LEASE_EVENT_SYNC: sync_apply_event(l, e); break;
     case LEASE_EVENT_ENDPOINTS: node_list_apply_endpoints(l, e); break;
     }

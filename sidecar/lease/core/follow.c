@@ -2,6 +2,7 @@
 #include "lease/core/internal.h"
 
 #define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS)   /* while a release is expected at any moment */
+#define TURN_POLL_NS    (3 * LEASE_NS_PER_MS)   /* behind a command that has just begun */
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define SPACED_RANKS    2
 #define LAST_RANK       5
@@ -39,7 +40,8 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l)
 
     if (l->row.state != LEASE_ROW_FREE)
         return add_ns(at, rank_delay_after_expiry_ns(l, rank));
-    at = add_ns(at, rank * RANK_STEP_NS);
+    /* R38.8: the end of a command is not announced, so those before us may see it a poll later. */
+    at = add_ns(at, rank * (RANK_STEP_NS + (l->config.takes_turns ? l->config.timing.poll_ns : 0)));
     if (peers_other_is_target(l) || peers_other_awaits_turn(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
     return max_u64(at, rank_delay_after_block_slow_ns(l, rank));
@@ -175,8 +177,8 @@ void follow_align_polls(struct lease *l, const struct lease_row *row)
 
     e->poll_phase = LEASE_POLL_UNALIGNED;
     if (l->config.timing.poll_ns != l->config.timing.renew_ns || row->state != LEASE_ROW_HELD ||
-        !nonce_equal(&row->version.nonce, &l->row.version.nonce) || !follow_may_compete(l) ||
-        peers_reads_are_slow(l) || !is_next_leader(l))
+        l->config.takes_turns || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
+        !follow_may_compete(l) || peers_reads_are_slow(l) || !is_next_leader(l))
         return;
     bool renewed_once = row->version.counter == l->row.version.counter + 1;
 
@@ -192,6 +194,20 @@ void follow_align_polls(struct lease *l, const struct lease_row *row)
     }
 }
 
+/*
+ * R38.8: the longer a command has run, the longer it will probably run. So the time between two reads is a
+ * quarter of that, until it is that of any follower. Later ranks begin more slowly.
+ */
+uint64_t follow_poll_ns(const struct lease *l)
+{
+    uint64_t unchanged_ns = l->now.fast_ns - l->election.changed_fast_ns;
+
+    if (!l->config.takes_turns || watch_blocked(l))
+        return l->config.timing.poll_ns;
+    return min_u64(max_u64(unchanged_ns / 4, (1 + 4 * (uint64_t)lease_rank(l)) * TURN_POLL_NS),
+                   l->config.timing.poll_ns);
+}
+
 static void poll_row(struct lease *l, struct lease_commands *out)
 {
     if (!send_allowed(l) || l->now.fast_ns < l->election.next_poll_fast_ns)
@@ -201,7 +217,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
                  follow_may_compete(l) && l->now.fast_ns < l->election.quick_poll_until_fast_ns &&
                  is_next_leader(l);
 
-    l->election.next_poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
+    l->election.next_poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : follow_poll_ns(l));
     /*
      * Read causally if the release is about to come. A plain read can show the release before its commit is
      * complete, and Galera would then refuse our claim.

@@ -214,6 +214,7 @@ void adoption_detect_failure(struct lease *l, struct lease_commands *out);
 
 /* follow.c */
 uint64_t follow_claim_due_slow_ns(const struct lease *l);
+uint64_t follow_poll_ns(const struct lease *l);
 bool follow_electable(const struct lease *l);
 bool follow_may_compete(const struct lease *l);
 void follow_open_claim(struct lease *l, struct lease_commands *out);

@@ -45,6 +45,8 @@ static bool leave_if_required(struct lease *l, struct lease_commands *out)
         l->guardian.deaths = 0;
         l->handover.active = true;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
+    } else if (l->controller.finished) { /* nothing is left to hand over, so announce nothing */
+        leave_demote(l, out, LEASE_REASON_SHUTDOWN);
     } else if (l->epoch_seen > l->own.epoch) {
         l->regression = true;
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_HIGHER_EPOCH);

@@ -210,6 +210,7 @@ enum lease_event_type {
     LEASE_EVENT_SYNC,       /* a report of the worker that syncs files (R18) */
     LEASE_EVENT_ENDPOINTS,  /* an operator has changed the list of endpoints */
     LEASE_EVENT_HOST_STAYS, /* ends lease_awaits_host(): no shutdown was found */
+    LEASE_EVENT_QUEUE,      /* with takes_turns: our place among the waiting members has changed */
 };
 
 /* What was loaded from the state file. */
@@ -335,6 +336,7 @@ struct lease_event {
             /* With a quick ttl, a survey adds the node's pulse and row. 0: unreadable, or no offers. */
             uint64_t pulse;
             struct lease_version version;
+            bool remembered; /* an earlier sidecar got this answer to a survey; it has no id (R38.9) */
         } probe;
         struct {
             uint32_t id;
@@ -384,7 +386,11 @@ struct lease_event {
              * clears `upgrading` (R25).
              */
             bool upgrading;
+            bool finished; /* it has done its work, so this member ends (R38.3) */
         } ended;
+        struct {
+            uint32_t ahead; /* so many members have waited for longer */
+        } queue;
         struct {
             uint32_t id; /* of the last task that the worker has answered; 0: none */
             bool ok;

@@ -173,12 +173,31 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
         end_survey(l, complete);
 }
 
+/*
+ * R38.9: takes the result of an earlier sidecar's survey. It counts as any other: only once a later write is
+ * confirmed, and only for rounds that find the same instances and view.
+ */
+static void apply_remembered(struct lease *l, const struct lease_event *e)
+{
+    if (l->survey.sent_fast_ns != 0 || l->probe.id != 0 || e->probe.endpoint >= l->config.endpoint_count)
+        return;
+    l->survey.partial.view = e->probe.view;
+    if (add_node(&l->survey.partial, e->probe.endpoint, e->probe.instance) != e->probe.size)
+        return;
+    end_survey(l, true);
+    l->survey.sent_fast_ns = l->now.fast_ns;
+}
+
 void node_list_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     uint32_t bit = e->probe.endpoint < LEASE_ENDPOINTS_MAX ? 1u << e->probe.endpoint : 0;
     /* R15.19: the pulse of a repeat is later than the round that still waits for that node, so it counts. */
     bool is_repeat = l->probe.pulse && quick_is_bound(l) && id_is_since(e->probe.id, l->probe.id);
 
+    if (e->probe.remembered) {
+        apply_remembered(l, e);
+        return;
+    }
     quick_count_pulse(l, e, out);
     if ((e->probe.id != l->probe.id && !is_repeat) || (l->probe.waiting & bit) == 0)
         return;

@@ -234,6 +234,8 @@ unsigned lease_rank(const struct lease *l)
 
     if (l->row.target[0] != '\0' && is_our_name(l, l->row.target))
         return 0;
+    if (l->config.takes_turns)
+        return l->election.ahead;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         /*

@@ -10,6 +10,7 @@ struct lease_config {
     struct lease_settings settings;
     bool prechecked;         /* this member leads only after the shell has reported it fit */
     bool asks_host;          /* the shell can find out whether this host shuts down (R9.12) */
+    bool takes_turns;        /* it runs one command, and waits in a queue for that (R38.8) */
     uint32_t endpoint_count; /* how many endpoints can be probed; at most LEASE_ENDPOINTS_MAX */
 };
 
@@ -256,6 +257,7 @@ struct lease_resume {
 struct lease_controller {
     bool stopped;                /* the stop is confirmed, and nothing was started since */
     bool dead;                   /* it has ended or failed; processes may be left */
+    bool finished;               /* it has done its work; processes may be left */
     uint64_t next_check_fast_ns; /* when the check hook is due next */
     uint32_t check_failures, health_failures, promote_failures; /* consecutive */
 };
@@ -352,6 +354,8 @@ struct lease_election {
     bool differs;      /* our settings differ from the last leader's: we rank lower, but still compete */
     bool cannot_claim; /* our trial claim has failed: we rank last, but still compete (R36) */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
+    uint64_t changed_fast_ns; /* when a read showed another holder or state */
+    uint32_t ahead;           /* with takes_turns: our rank */
     enum lease_poll_phase poll_phase;
     bool heartbeat_was_late;        /* the last heartbeat of our own that we saw came late */
     uint64_t slow_read_pause_ns;    /* extra wait after a slow read of the row; 0: it was quick */

@@ -148,6 +148,11 @@ static void update_election(struct lease *l, const struct lease_row *row)
     bool changed = !l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
                    row->state != l->row.state;
 
+    if (changed && l->config.takes_turns) {
+        l->election.changed_fast_ns = l->now.fast_ns;
+        l->election.next_poll_fast_ns =
+            min_u64(l->election.next_poll_fast_ns, from_now(l, follow_poll_ns(l)));
+    }
     if (changed && row->state != LEASE_ROW_HELD) {
         l->election.quick_poll_until_fast_ns = from_now(
             l, add_ns(l->config.settings.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));

@@ -63,6 +63,7 @@ static const struct field probe_fields[] = {
     {"size", FIELD_U32, EVENT_OFFSET(probe.size)},
     {"pulse", FIELD_U64, EVENT_OFFSET(probe.pulse)},
     {"version", FIELD_STRUCT, EVENT_OFFSET(probe.version), .fields = fields_of_version},
+    {"remembered", FIELD_BOOL, EVENT_OFFSET(probe.remembered)},
     {NULL}};
 static const struct field hook_fields[] = {
     {"id", FIELD_U32, EVENT_OFFSET(hook.id)},
@@ -114,6 +115,7 @@ static const struct field ended_fields[] = {{"left", FIELD_BOOL, EVENT_OFFSET(en
                                             {"dead", FIELD_BOOL, EVENT_OFFSET(ended.dead)},
                                             {"requested", FIELD_BOOL, EVENT_OFFSET(ended.requested)},
                                             {"upgrading", FIELD_BOOL, EVENT_OFFSET(ended.upgrading)},
+                                            {"finished", FIELD_BOOL, EVENT_OFFSET(ended.finished)},
                                             {NULL}};
 static const struct field sync_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(sync.id)},
                                            {"ok", FIELD_BOOL, EVENT_OFFSET(sync.ok)},
@@ -122,6 +124,8 @@ static const struct field sync_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(sync.i
                                            {"second", FIELD_NAME, EVENT_OFFSET(sync.preferred[1])},
                                            {"third", FIELD_NAME, EVENT_OFFSET(sync.preferred[2])},
                                            {NULL}};
+
+static const struct field queue_fields[] = {{"ahead", FIELD_U32, EVENT_OFFSET(queue.ahead)}, {NULL}};
 
 static const struct field member_name_field[] = {{"name", FIELD_NAME, MEMBER_OFFSET(name)}, {NULL}};
 static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER_OFFSET(incarnation)},
@@ -154,6 +158,7 @@ static const struct line_format event_formats[] = {
     {"files", sync_fields},
     {"endpoints", endpoints_fields},
     {"host-stays", NULL},
+    {"queue", queue_fields},
     {NULL},
 };
 
@@ -475,6 +480,8 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
                c->settings.has_health_url ? " has_health_url" : "");
     if (c->asks_host)
         strbuf_add(&line, " asks_host");
+    if (c->takes_turns)
+        strbuf_add(&line, " takes_turns");
     if (c->settings.address_only)
         strbuf_add(&line, " address_only");
     if (c->settings.syncs)

@@ -123,6 +123,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
     case LEASE_EVENT_HEALTH:
     case LEASE_EVENT_PART_ENDED:
     case LEASE_EVENT_HOST_STAYS:
+    case LEASE_EVENT_QUEUE:
     case LEASE_EVENT_SHUTDOWN: break;
     }
 }
