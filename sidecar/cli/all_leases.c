@@ -21,7 +21,7 @@
 #define SUFFIX ".conf"
 
 /* One child, with what it has printed. */
-struct run {
+struct child_run {
     char lease[CONFIG_PATH_MAX];
     pid_t pid;
     bool is_direct; /* it prints to our own output, and may ask questions */
@@ -33,7 +33,8 @@ static bool is_check(const struct cli_verb *v)
     return v->run == verb_check;
 }
 
-static void start_run(int (*verb)(struct session *), struct cli_options *o, const char *path, struct run *run)
+static void start_run(int (*verb)(struct session *), struct cli_options *o, const char *path,
+                      struct child_run *run)
 {
     snprintf(run->lease, sizeof run->lease, "%.*s", (int)(strlen(basename(path)) - strlen(SUFFIX)),
              basename(path));
@@ -61,7 +62,7 @@ static void start_run(int (*verb)(struct session *), struct cli_options *o, cons
     _exit(code);
 }
 
-static void await_run(const struct cli_verb *v, struct run *run)
+static void await_run(const struct cli_verb *v, struct child_run *run)
 {
     int status;
 
@@ -81,21 +82,21 @@ static int worse_code(const struct cli_verb *v, int a, int b)
 }
 
 /* Puts the result of every lease into the first line, because a monitoring system shows only that line. */
-static void print_summary(const struct run *runs, size_t count, int code)
+static void print_summary(const struct child_run *runs, size_t count, int code)
 {
     printf("LEASE %s -", check_exit_name(code));
     for (size_t i = 0; i < count; i++)
         printf(" %s: %s%s", runs[i].lease, check_exit_name(runs[i].code), i + 1 < count ? "," : "\n\n");
 }
 
-static bool has_output(const struct run *run)
+static bool has_output(const struct child_run *run)
 {
     char first;
 
     return pread(run->out_fd, &first, 1, 0) == 1;
 }
 
-static void print_text(const struct cli_verb *v, const struct run *runs, size_t count, int code)
+static void print_text(const struct cli_verb *v, const struct child_run *runs, size_t count, int code)
 {
     if (is_check(v))
         print_summary(runs, count, code);
@@ -110,7 +111,7 @@ static void print_text(const struct cli_verb *v, const struct run *runs, size_t 
     }
 }
 
-static int print_json(const struct run *runs, size_t count)
+static int print_json(const struct child_run *runs, size_t count)
 {
     json_t *all = json_array();
 
@@ -129,7 +130,7 @@ static int print_json(const struct run *runs, size_t count)
 /* ---- list on a terminal: one row for each lease, made from the JSON of the children ---- */
 
 /* A missing leader alone gives WARN, not FAIL, because the lease may be stopped on purpose. */
-static const char *overview_level(const struct run *run, const json_t *warnings)
+static const char *overview_level(const struct child_run *run, const json_t *warnings)
 {
     for (size_t i = 0; i < json_array_size(warnings); i++)
         if (strcmp(json_field_text(json_array_get(warnings, i), "level"), "FAIL") == 0)
@@ -139,11 +140,12 @@ static const char *overview_level(const struct run *run, const json_t *warnings)
     return run->code == CLI_OK && json_array_size(warnings) == 0 ? "OK" : "WARN";
 }
 
-static bool add_overview_row(struct libscols_table *table, const struct run *run, const json_t *list)
+static bool add_overview_row(struct libscols_table *table, const struct child_run *run, const json_t *list)
 {
     const json_t *warnings = json_object_get(list, "warnings");
     const char *addresses = json_field_text(list, "floating_ip");
-    const char *leader = run->code == CLI_OK          ? json_field_text(list, "holder")
+    const char *holder = json_field_text(list, "holder");
+    const char *leader = run->code == CLI_OK          ? (holder[0] ? holder : "-")
                          : run->code == CLI_NO_LEADER ? "-"
                                                       : "?";
     char comment[1024];
@@ -151,14 +153,15 @@ static bool add_overview_row(struct libscols_table *table, const struct run *run
     struct libscols_line *line = scols_table_new_line(table, NULL);
     bool ok = line != NULL;
 
-    snprintf(comment, sizeof comment, "%s%s%s", json_field_text(list, "controller"),
+    snprintf(comment, sizeof comment, "%s%s%s",
+             json_field_true(list, "for_commands") ? "commands" : json_field_text(list, "controller"),
              addresses[0] ? " at " : "", addresses);
     for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
         ok = listing_set_cell(line, c, cells[c]) == 0;
     return ok;
 }
 
-static int print_overview(const struct run *runs, size_t count)
+static int print_overview(const struct child_run *runs, size_t count)
 {
     static const char *const titles[] = {"STATE", "LEASE", "LEADER", "SERVICE"};
     struct libscols_table *table = listing_new_table(stdout);
@@ -167,7 +170,7 @@ static int print_overview(const struct run *runs, size_t count)
 
     for (size_t c = 0; ok && c < ARRAY_SIZE(titles); c++)
         ok = scols_table_new_column(table, titles[c], 0, 0) != NULL;
-    for (const struct run *run = runs; ok && run < runs + count; run++) {
+    for (const struct child_run *run = runs; ok && run < runs + count; run++) {
         json_auto_t *list = json_loadfd(run->out_fd, 0, NULL);
 
         ok = add_overview_row(table, run, list);
@@ -186,7 +189,7 @@ static int print_overview(const struct run *runs, size_t count)
 
 /* Afterwards each code is that of verb_request_is_held_here(). */
 static void find_held_here(const struct cli_verb *v, struct cli_options *o, const glob_t *found,
-                           struct run *ret)
+                           struct child_run *ret)
 {
     for (size_t i = 0; i < found->gl_pathc; i++)
         start_run(verb_request_is_held_here, o, found->gl_pathv[i], &ret[i]);
@@ -194,12 +197,13 @@ static void find_held_here(const struct cli_verb *v, struct cli_options *o, cons
         await_run(v, &ret[i]);
 }
 
-static json_t *held_or_null(const struct run *probe)
+static json_t *held_or_null(const struct child_run *probe)
 {
     return probe->code == CLI_FAILED ? json_null() : json_boolean(probe->code == CLI_OK);
 }
 
-static json_t *describe_move(const struct run *before, const struct run *move, const struct run *after)
+static json_t *describe_move(const struct child_run *before, const struct child_run *move,
+                             const struct child_run *after)
 {
     json_t *one = (move->pid > 0 ? json_loadfd(move->out_fd, 0, NULL) : NULL) ?: json_object();
 
@@ -211,11 +215,11 @@ static json_t *describe_move(const struct run *before, const struct run *move, c
 }
 
 /* Returns the number of leases that this host holds, or may hold. */
-static size_t print_left(const struct run *after, size_t count, bool json)
+static size_t print_left(const struct child_run *after, size_t count, bool json)
 {
     size_t left = 0;
 
-    for (const struct run *run = after; run < after + count; run++) {
+    for (const struct child_run *run = after; run < after + count; run++) {
         terminal_copy(run->error_fd, STDERR_FILENO);
         if (run->code == CLI_NO_LEADER)
             continue;
@@ -232,12 +236,12 @@ static size_t print_left(const struct run *after, size_t count, bool json)
 static int step_down_all(const struct cli_verb *v, struct cli_options *o, const glob_t *found)
 {
     size_t count = found->gl_pathc;
-    _cleanup_(freep) struct run *before = calloc(3 * count, sizeof *before);
+    _cleanup_(freep) struct child_run *before = calloc(3 * count, sizeof *before);
     int code = CLI_OK;
 
     if (!before)
         return output_fail(CLI_FAILED, "out of memory");
-    struct run *moves = before + count, *after = moves + count;
+    struct child_run *moves = before + count, *after = moves + count;
 
     find_held_here(v, o, found, before);
     for (size_t i = 0; i < count; i++) {
@@ -265,13 +269,24 @@ static int step_down_all(const struct cli_verb *v, struct cli_options *o, const 
 
 /* ---- all verbs ---- */
 
-/* A lease of `run -- COMMAND` has no sidecar, and mostly no leader. Returns the number of the others. */
-static size_t drop_commands(glob_t *found)
+/* Does @path name no controller? With @is_any false, a file with command_user does not count. */
+static bool is_for_commands(const char *path, bool is_any)
+{
+    static struct config c;
+
+    return config_is_for_run(path) && (is_any || config_load(path, NULL, &c, NULL) != 0);
+}
+
+/*
+ * No command is moved. Without command_user, the password file may be one that only its user reads. Returns
+ * the number of the other leases.
+ */
+static size_t drop_commands(const struct cli_verb *v, glob_t *found)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < found->gl_pathc; i++)
-        if (config_is_for_run(found->gl_pathv[i]))
+        if (is_for_commands(found->gl_pathv[i], v->run == verb_request))
             free(found->gl_pathv[i]);
         else
             found->gl_pathv[count++] = found->gl_pathv[i];
@@ -289,12 +304,12 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
                                 o->watch  ? "--watch"
                                 : o->wait ? "a single lease"
                                           : "--no-wait");
-    if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0 || drop_commands(&found) == 0)
+    if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0 || drop_commands(v, &found) == 0)
         return output_verb_fail(usage, v->name, "no configuration was found in " SERVICE_CONFIG_DIR);
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit codes are lost */
     if (v->run == verb_request)
         return step_down_all(v, o, &found);
-    _cleanup_(freep) struct run *runs = calloc(found.gl_pathc, sizeof *runs);
+    _cleanup_(freep) struct child_run *runs = calloc(found.gl_pathc, sizeof *runs);
 
     if (!runs)
         return output_fail(failed, "out of memory");

@@ -34,6 +34,10 @@ static const struct time_range hold_range = {
     LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, LEASE_NS_PER_S,
     "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"};
 
+static const struct time_range period_range = {
+    LEASE_NS_PER_S, HOUR_NS * 24 * 366, LEASE_NS_PER_S,
+    "is not a valid period: write whole seconds, minutes, hours or days, such as 5m or 1d, up to 366d"};
+
 enum store_kind {
     STORE_TRUE,
     STORE_FALSE,
@@ -128,6 +132,11 @@ static const struct flag {
      "only say what is wrong with configuration, hooks and password file"},
     {"print-config", NULL, GROUP_OTHER, STORE_TRUE, FIELD(print_config),
      "only print the effective configuration, and why its times are allowed or not"},
+    {"once", "KEY", GROUP_OTHER, STORE_TEXT, FIELD(once_key),
+     "run the command only once for this key, on any host; later callers get its exit code"},
+    {"once-per", "TIME", GROUP_OTHER, STORE_TIME, FIELD(once_per_ns),
+     "run this command only once in each local period, like 1m or 1d; the other callers exit with 0",
+     &period_range},
     {"trace", "FILE", GROUP_OTHER, STORE_TEXT, FIELD(trace),
      "record every decision in FILE and FILE.1, 32 MB at most, for replay"},
     {"reload", NULL, GROUP_OTHER, STORE_TRUE, FIELD(reload),

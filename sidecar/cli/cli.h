@@ -39,7 +39,9 @@ struct cli_options {
     const char *file;                  /* the argument of a verb that takes one */
     char *const *words;                /* the arguments of a verb with actions, or the command of `run` */
     size_t word_count;
-    bool has_command;                 /* `run --` */
+    bool has_command; /* `run --` */
+    const char *once_key;
+    uint64_t once_per_ns;             /* 0: not given */
     struct cli_paths paths;           /* the values of --path, for `files` */
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
@@ -76,7 +78,7 @@ static inline bool cli_names_controller(const struct cli_options *o)
 /* Do the flags suffice for a new lease? */
 static inline bool cli_describes_lease(const struct cli_options *o)
 {
-    return cli_names_controller(o) || o->given->track_unit[0];
+    return cli_names_controller(o) || o->given->track_unit[0] || o->given->command_user[0];
 }
 
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */

@@ -237,8 +237,8 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
     }
     if (outcome->cause == OUTCOME_CAUSE_UNREHEARSED)
         output_error("{list} shows the remedy. To try anyway, add --ignore-rehearsal");
-    bool start_failed =
-        done && w->action->stops_controller && !await_and_print_successor(w, claimed_by, &successor);
+    bool awaits_leader = w->action->stops_controller && !config_driver(w->session->config)->starts_once;
+    bool start_failed = done && awaits_leader && !await_and_print_successor(w, claimed_by, &successor);
 
     if (w->session->options->json)
         r = print_json(w->request_id, claimed_by, outcome,
@@ -387,6 +387,8 @@ bool successor_await_candidate(struct session *s, const struct lease_row *row)
     uint64_t wait_ns = min_u64(2 * s->config->timing.poll_ns + HEARTBEAT_LAG_NS, s->limit_ns / 4);
     struct listing listing = listing_of(s->config, row);
 
+    if (config_driver(s->config)->starts_once) /* nobody takes over a command */
+        return true;
     /* The previous leader shows whether it is eligible once it has seen the current epoch. */
     SESSION_WAIT (wait, s, clocks_boot_ns() + wait_ns, POLL_NS)
         if (read_listing(s, &members, &listing) &&

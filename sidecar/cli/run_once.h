@@ -5,7 +5,8 @@
  */
 #include "cli/session.h"
 
-/* The exit codes that are not the command's, as in timeout(1). */
+/* The exit codes that are not the command's. The last two are as in timeout(1). */
+#define RUN_ONCE_GAVE_UP     123
 #define RUN_ONCE_LEASE_LOST  124
 #define RUN_ONCE_NOT_STARTED 125
 

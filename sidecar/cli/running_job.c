@@ -27,10 +27,23 @@ static void find_job(struct session *s, const struct lease_row *row, struct runn
     strcpy(ret->member, row->holder);
 }
 
+/* If this fails, the wait only takes longer. */
+void running_job_pause_timers(struct session *s, uint64_t *last_ns)
+{
+    struct blocking_error ignored;
+
+    if (clocks_boot_ns() - *last_ns < TIMER_PAUSE_EVERY_NS || !blocking_is_connected(s->db) ||
+        blocking_facts(s->db)->schema_age != SCHEMA_AGE_CURRENT)
+        return;
+    *last_ns = clocks_boot_ns();
+    blocking_exec(s->db, FORMAT(256, TIMER_PAUSE_SQL, s->config->name), NULL, &ignored);
+}
+
 static int await_end(struct session *s, const char *name)
 {
     struct running_job job;
     struct lease_row row;
+    uint64_t paused_ns = 0;
     bool found = false;
 
     SESSION_WAIT (wait, s, s->options->timeout_given ? clocks_boot_ns() + s->limit_ns : UINT64_MAX, POLL_NS) {
@@ -41,6 +54,8 @@ static int await_end(struct session *s, const char *name)
         find_job(s, &row, &job);
         if (!job.exists && !blocking_has_failed(s->db))
             return CLI_OK;
+        if (job.exists)
+            running_job_pause_timers(s, &paused_ns);
     }
     int r = session_require_reads(s, UNKNOWN_TEXT);
 

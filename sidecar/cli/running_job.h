@@ -7,3 +7,6 @@
  * otherwise it asks on a terminal. Returns CLI_OK to go on, or an exit code after a line on stderr.
  */
 int running_job_respect(struct session *session);
+
+/* Call at each poll while a job is awaited, so that no new run follows it. @last_ns begins as 0. */
+void running_job_pause_timers(struct session *session, uint64_t *last_ns);

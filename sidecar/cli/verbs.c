@@ -102,11 +102,13 @@ static const struct cli_verb verbs[] = {
      .example = "--i-stopped-it --reason 'node1 is off'"},
     {"forget", QUERY_FLAGS "member reason", 40, verb_forget,
      "remove a member that will not come back from the list", .example = "--member node3"},
-    {"run", CONFIG_FLAGS "trace check-config print-config json", 0, verb_run,
+    {"run", CONFIG_FLAGS "once once-per timeout no-wait trace check-config print-config json", 0, verb_run,
      "run the sidecar until SIGTERM; with -- COMMAND: run that once", .group = "Other verbs",
      .takes_command = true,
-     .exit_codes_help = "0 ended as told, 1 failed, 2 usage or configuration, 6 the name is in use\n"
-                        "      with a COMMAND: its own code, 124 the lease was lost, 125 it was not started",
+     .exit_codes_help =
+         "0 ended as told, 1 failed, 2 usage or configuration, 6 the name is in use\n"
+         "      with a COMMAND: its own code, 123 the lease is in use, 124 it was lost, 125 not started",
+     .timeout_help = "with a COMMAND: give up the wait for the lease after this long, like 10s",
      .example = "--check-config"},
     {"replay", "scenario json", 0, verb_replay, "replay a trace through the core, and compare the results",
      "FILE", .example = "/var/tmp/app.trace"},

@@ -115,7 +115,7 @@ static int load(const char *path, config_verify_hook_fn verify, bool may_lack_co
                               .base = ret,
                               .errors = errors ?: &unwanted,
                               .verify_hook = verify,
-                              .may_lack_controller = may_lack_controller};
+                              .is_for_command = may_lack_controller && verify};
 
     clear_sparsely(ret);
     snprintf(ret->file, sizeof ret->file, "%s", path);
@@ -127,6 +127,7 @@ static int load(const char *path, config_verify_hook_fn verify, bool may_lack_co
         set_defaults(&r);
         for (int i = 0; i < config_setting_length(root); i++)
             store_setting(&r, config_setting_get_elem(root, (unsigned)i));
+        r.may_lack_controller = may_lack_controller || ret->command_user[0];
         config_complete_and_check(&r);
         set_default_directories(ret);
         config_adapt_to_host(ret); /* it reads run_dir */

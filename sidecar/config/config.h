@@ -85,6 +85,7 @@ struct config {
     char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     bool controller_accept_risk;
     char controller_command[CONFIG_URL_MAX];
+    char command_user[ENDPOINT_USER_MAX + 1];
     struct hook_scripts scripts;
     bool controller_untracked, controller_recycles, timer_catch_up;
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];
@@ -156,7 +157,6 @@ bool config_is_for_run(const char *path); /* is it such a file, and without erro
 /* Gives a zeroed @config the defaults that depend neither on the host nor on other options. */
 void config_set_fixed_defaults(struct config *config);
 
-#define CONFIG_ONCE_VERSION     "run --"             /* what such a member publishes as controller_version */
 #define CONFIG_ONCE_SHARED_BASE "/tmp/galera-lease-" /* and the uid: for a user without a home */
 
 /* The endpoint that the controller itself uses. */

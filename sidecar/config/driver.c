@@ -22,7 +22,7 @@ const struct driver driver_rows[DRIVERS] = {
                         .wraps_scripts = true},
     [DRIVER_ADDRESS_ONLY] = {"address-only", "track_unit", &address, .address_only = true,
                              .fits_sandbox = true},
-    [DRIVER_ONCE] = {"once", NULL, &controller, .starts_once = true},
+    [DRIVER_ONCE] = {"once", NULL, &controller, .program = "galera-lease-process", .starts_once = true},
 };
 
 static bool is_shipped_as(const char *hook, const char *libexec_dir, const char *name)

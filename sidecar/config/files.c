@@ -90,7 +90,7 @@ static void check_pem(struct config_reader *r, const struct option_row *o, const
                     path);
     else if (access(path, R_OK) < 0)
         config_error(r, given, o->name, "%s cannot be read: %s", path, strerror(errno));
-    else
+    else if (!r->is_for_command) /* that would take a tenth of its time */
         check_pem_format(r, o, given);
 }
 

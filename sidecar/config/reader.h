@@ -14,6 +14,7 @@ struct config_reader {
     struct config_errors *errors;
     config_verify_hook_fn verify_hook;
     bool may_lack_controller;
+    bool is_for_command; /* `run --` loads the file */
     struct config_text text;
     config_t file; /* parsed from text */
 };

@@ -9,6 +9,7 @@
 #include "config/reader.h"
 #include "config/sync.h"
 #include "controller/systemd/unit_name.h"
+#include "database/sql/rows.h"
 #include "optional/web/http/redirect.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -197,6 +198,8 @@ static void complete_once(struct config_reader *r)
     const struct passwd *user = getpwuid(geteuid());
     char host[sizeof c->member];
 
+    if (!config_driver(c)->starts_once && c->command_user[0])
+        config_reject_option(r, "command_user", "is for a lease without a controller: remove one of them");
     if (!config_driver(c)->starts_once)
         return;
     if (c->sync.count > 0)
@@ -205,7 +208,7 @@ static void complete_once(struct config_reader *r)
         strcpy(c->log_level, "error");
     if (!config_find_setting(r, "cgroup"))
         strcpy(c->cgroup, "off");
-    strcpy(c->controller_version, CONFIG_ONCE_VERSION);
+    strcpy(c->controller_version, ROWS_COMMAND_VERSION);
     if (geteuid() == 0)
         return;
     if (!config_find_setting(r, "member") &&

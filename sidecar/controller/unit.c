@@ -169,6 +169,7 @@ void unit_remove_records(const char *run_dir)
     unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
+    unlink(FSIO_PATH(run_dir, RUN_CLOSED_GATE));
     unlink(FSIO_PATH(run_dir, RUN_UNIT_NAMES));
     unlink(FSIO_PATH(run_dir, RUN_UNIT_RECORD));
     escaped_clear(run_dir);
@@ -195,6 +196,7 @@ void unit_attach(const char *run_dir)
 int unit_gate_open(const char *run_dir, uint64_t epoch)
 {
     fsio_empty_dir(FSIO_PATH(run_dir, RUN_STARTED_DIR));
+    unlink(FSIO_PATH(run_dir, RUN_CLOSED_GATE));
     return fsio_replace_printf(FSIO_PATH(run_dir, RUN_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
 }
 
@@ -205,7 +207,8 @@ bool unit_gate_is_open(const char *run_dir)
 
 void unit_gate_close(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, RUN_GATE));
+    if (rename(FSIO_PATH(run_dir, RUN_GATE), FSIO_PATH(run_dir, RUN_CLOSED_GATE)) < 0)
+        unlink(FSIO_PATH(run_dir, RUN_GATE));
 }
 
 void unit_record_start_cancelled(const char *run_dir, uint64_t epoch)
@@ -228,7 +231,9 @@ int unit_gate_record_started(const char *run_dir, const char *unit)
     const char *started = FSIO_PATH(run_dir, RUN_STARTED_DIR);
 
     mkdir(started, 0755);
-    _cleanup_(closep) int fd = open(FSIO_PATH(started, unit), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    /* By a rename, because a job may have a link there (controller/systemd/timer_keeper.h). */
+    const char *next = FSIO_PATH(started, ".new");
 
-    return fd < 0 ? -errno : 0;
+    mknod(next, S_IFREG | 0644, 0);
+    return rename(next, FSIO_PATH(started, unit)) < 0 ? -errno : 0;
 }

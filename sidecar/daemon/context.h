@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include "config/config.h"
+#include "controller/once.h"
 #include "daemon/controller/cgroups.h"
 #include "daemon/event_queue.h"
 #include "database/client/client.h"
@@ -26,6 +27,8 @@ enum context_timer {
     TIMER_HANDOVER,
     TIMER_TRACKING,
     TIMER_JOBS,
+    TIMER_KEY,
+    TIMER_TURN,
     TIMER_LEFTOVERS
 };
 static_assert(TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
@@ -35,6 +38,8 @@ struct context {
     pthread_mutex_t config_lock; /* other threads hold it while they copy a reloadable option */
     struct loop *loop;
     struct client *client;
+    struct once_job *job; /* the command of `run --`; NULL: the sidecar has a controller */
+    bool is_unlisted;     /* it is still brief, and does only what a short command needs (R38.7) */
 
     const struct lease *lease; /* the core's state; only an event changes it */
     struct clocks clocks;      /* as sampled last, for example for a step */

@@ -117,14 +117,15 @@ static bool find_and_pin_helpers(struct sidecar *sc)
     return found;
 }
 
-static void fill_lease_config(const struct config *c, struct lease_config *ret)
+static void fill_lease_config(const struct config *c, bool has_job, struct lease_config *ret)
 {
     *ret = (struct lease_config){.timing = c->timing,
                                  .settings = config_lease_settings(c),
                                  .endpoint_count = c->standalone ? 0 : (uint32_t)c->endpoint_count,
                                  .prechecked = true,
                                  /* systemd sets this variable for its services. */
-                                 .asks_host = getenv("INVOCATION_ID") && !config_driver(c)->starts_once};
+                                 .asks_host = getenv("INVOCATION_ID") && !has_job,
+                                 .takes_turns = has_job};
     memcpy(ret->member, c->member, sizeof ret->member);
 }
 
@@ -192,7 +193,7 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
         return r;
     sc->machine = machine_read_fingerprint(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &sc->state_read_at);
-    if (config_driver(c)->starts_once) /* what an earlier run has left is another command */
+    if (sc->ctx.job) /* what an earlier run has left is another command */
         saved->remaining_ns = 0;
     saved->fencing = predecessor != 0;
     swap_incarnation(sc, saved);
@@ -264,13 +265,14 @@ static void clean_up_sidecar(struct sidecar *sc)
         guardian_kill(&sc->guardian);
     heartbeats_send(&sc->heartbeats);
     status_write(&sc->status);
-    notifications_end(&sc->notifications);
+    once_end(&sc->once);
     monitors_end(&sc->monitors);
     fitness_end(&sc->fitness);
     packages_end(&sc->packages);
     http_child_end(&sc->http_child);
     sync_child_end(&sc->sync);
     flush_writes(sc);
+    notifications_end(&sc->notifications); /* a stored run may have added a notice */
     tracing_end(&sc->tracing);
     saver_free(sc->saver);
     await_answers(sc);
@@ -290,7 +292,7 @@ static void init_log(const struct config *c)
     warnings_check_config(c);
 }
 
-int daemon_run(struct config *c, const char *trace)
+int daemon_run(struct config *c, const char *trace, struct once_job *job)
 {
     static struct sidecar sidecar; /* static: its trace alone is 128 KiB */
     struct sidecar *sc = &sidecar;
@@ -309,8 +311,10 @@ int daemon_run(struct config *c, const char *trace)
     mallopt(M_MMAP_THRESHOLD, 128 * 1024);
     pthread_mutex_init(&sc->ctx.config_lock, NULL);
     sc->ctx.config = c;
+    sc->ctx.job = job;
+    sc->ctx.is_unlisted = job != NULL;
     wiring_connect(sc);
-    fill_lease_config(c, &lease_config);
+    fill_lease_config(c, job != NULL, &lease_config);
     if (getrandom(lease_config.incarnation.bytes, sizeof lease_config.incarnation.bytes, 0) !=
         (ssize_t)sizeof lease_config.incarnation.bytes)
         return directories_log_start_error(c, "-", "no random numbers", -errno);

@@ -22,7 +22,8 @@
 #include "util/service.h"
 #include "util/run_dir.h"
 
-#define OWNER_LOCK_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
+#define FIRST_PAUSE_NS   250000 /* the guardian of a command that has just ended is about to end, too */
+#define OWNER_LOCK_TRIES 50     /* 1 s: a child of a killed sidecar may have the lock until its exec */
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
@@ -58,6 +59,7 @@ static uint64_t find_old_guardian(const struct config *c)
 static int wait_for_lock(const struct config *c, int *ret_fd, uint64_t *ret_old_guardian)
 {
     uint64_t since_ns = clocks_boot_ns();
+    struct timespec pause = {.tv_nsec = FIRST_PAUSE_NS};
     bool logged = false;
     sigset_t stop, reload;
 
@@ -90,8 +92,9 @@ static int wait_for_lock(const struct config *c, int *ret_fd, uint64_t *ret_old_
                         "lease=%s folder=%s", c->name, c->state_dir);
         logged = true;
         service_send_pending();
-        if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
+        if (sigtimedwait(&stop, NULL, &pause) > 0)
             return STATE_LOCKED;
+        pause.tv_nsec = pause.tv_nsec < pause_20ms.tv_nsec / 2 ? 2 * pause.tv_nsec : pause_20ms.tv_nsec;
     }
 }
 

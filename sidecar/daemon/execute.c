@@ -34,9 +34,13 @@ static void save_record(struct sidecar *sc, const struct lease_command *c)
      */
     clocks_instant_now(&r.at);
     clocks_sample(&sc->ctx.clocks);
-    if (c->save.deadline_ns > sc->ctx.clocks.fast_ns)
+    if (c->save.deadline_ns > sc->ctx.clocks.fast_ns && !sc->ctx.job)
         r.remaining_ns = c->save.deadline_ns - sc->ctx.clocks.fast_ns;
-    if (saver_submit(sc->saver, c->save.id, &r, c->save.durable) < 0 && c->save.durable)
+    /* R38.3: the file of a command has no deadline, so its release need not wait for the disk (R7.5). */
+    e.saved.ok = sc->ctx.job && sc->lease.shutting_down && c->save.epoch == 0;
+    int error = saver_submit(sc->saver, c->save.id, &r, c->save.durable && !e.saved.ok);
+
+    if (c->save.durable && (error < 0 || e.saved.ok))
         event_queue_push(&sc->ctx.events, &e);
 }
 

@@ -53,6 +53,8 @@ static void request_if_allowed(const struct client_answer *a, void *userdata)
     f->ctx->status_due = true;
     if (facts.busy)
         f->since_slow_ns = f->ctx->lease->now.slow_ns;
+    if (is_due(f) && timers_job_runs(f->uses.timers))
+        timers_pause_leader(f->uses.timers);
     if (!is_due(f) || timers_job_runs(f->uses.timers))
         return;
     log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,

@@ -1,5 +1,6 @@
 #include "daemon/heartbeats.h"
 
+#include "daemon/command/turn.h"
 #include "daemon/controller/packages.h"
 #include "daemon/members.h"
 #include "daemon/status/detail.h"
@@ -32,7 +33,7 @@ void heartbeats_send(struct heartbeats *h)
     struct statement_heartbeat beat = {
         .heartbeat = ++h->count,
         .epoch_seen = h->ctx->lease->epoch_seen,
-        .priority = lease_effective_priority(h->ctx->lease),
+        .priority = turn_priority(h->uses.turn, lease_effective_priority(h->ctx->lease)),
         .takeover_ns = ended ? LEASE_NEVER : lease_takeover_ns(h->ctx->lease),
         .port = (uint16_t)h->ctx->config->controller_port,
         .http_port = http_child_port(h->uses.http_child),
@@ -49,11 +50,11 @@ void heartbeats_send(struct heartbeats *h)
         .sidecar = build_version};
 
     h->ctx->heartbeat_due = false;
-    h->priority = beat.priority;
+    h->priority = lease_effective_priority(h->ctx->lease);
     h->awaits_package = lease_awaits_package(h->ctx->lease);
     h->watches = why.code == ROWS_REASON_WATCHES;
     h->ready = can_take_over_in_time(h->ctx->lease);
-    if (mode == LEASE_HEARTBEAT_WAIT)
+    if (mode == LEASE_HEARTBEAT_WAIT || h->ctx->is_unlisted)
         return;
     detail_publish(h->uses.detail); /* before the heartbeat: the details explain the new role */
     queue_heartbeat(h, &beat);

@@ -10,6 +10,7 @@ struct heartbeats {
         struct members *members;
         const struct monitors *monitors;
         const struct packages *packages;
+        const struct turn *turn;
         const struct why_not_sources *why_not;
     } uses;
 

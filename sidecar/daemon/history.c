@@ -72,7 +72,7 @@ void history_defer_in_handover(struct history *h, const struct lease_command *c)
 {
     if (c->note.note == LEASE_NOTE_RELEASED)
         h->patient_until_ns = clocks_boot_ns() + h->ctx->config->timing.ttl_ns;
-    if (is_step_of_handover(h->ctx->lease, c)) {
+    if (!h->ctx->job && is_step_of_handover(h->ctx->lease, c)) {
         client_defer_background(h->ctx->client, true);
         loop_set_timer(h->ctx->loop, TIMER_HANDOVER, DEFERRAL_NS, end_deferral, h);
     } else if (c->note.role == LEASE_LEADER ||
@@ -150,11 +150,16 @@ static void continue_pruning(const struct client_answer *a, void *userdata)
         h->prune_ticks = 0;
 }
 
-void history_prune_if_due(struct history *h)
+void history_prune(struct history *h)
 {
     const struct client_statement s = {continue_pruning, h, .low_priority = true};
 
+    CLIENT_QUEUE(h->ctx->client, &s, statement_prune_events, h->ctx->config->name,
+                 (uint32_t)h->ctx->config->history_days);
+}
+
+void history_prune_if_due(struct history *h)
+{
     if (h->ctx->lease->role == LEASE_LEADER && h->prune_ticks++ % PRUNE_TICKS == 0)
-        CLIENT_QUEUE(h->ctx->client, &s, statement_prune_events, h->ctx->config->name,
-                     (uint32_t)h->ctx->config->history_days);
+        history_prune(h);
 }

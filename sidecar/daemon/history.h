@@ -45,6 +45,7 @@ void history_log_if_refused(const struct client_answer *answer, void *ctx);
 
 /* On the leader, deletes old events from time to time. Call once a second. */
 void history_prune_if_due(struct history *history);
+void history_prune(struct history *history);
 
 /*
  * Call for each note of the core. Delays history events and heartbeats briefly during a handover. A handover

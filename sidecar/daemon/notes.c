@@ -7,7 +7,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/controller/once.h"
 #include "database/facts/reason.h"
 #include "util/advice.h"
 #include "util/clocks.h"
@@ -74,6 +73,18 @@ static bool is_alarm(const struct lease_command *c)
         return c->note.reason == LEASE_REASON_CLONE || c->note.reason == LEASE_REASON_ROW_MISSING;
     return note == LEASE_NOTE_ROGUE || note == LEASE_NOTE_REGRESSION || note == LEASE_NOTE_NO_ROW ||
            note == LEASE_NOTE_DUPLICATE;
+}
+
+/* R40.3: the ordinary course of a command is in its run. It would fill the history. */
+static bool is_routine_of_command(const struct sidecar *sc, const struct lease_command *c)
+{
+    enum lease_note note = c->note.note;
+    enum lease_reason reason = c->note.reason;
+
+    return sc->ctx.job &&
+           (note == LEASE_NOTE_ROLE || note == LEASE_NOTE_ACQUIRED || note == LEASE_NOTE_STOPPED ||
+            note == LEASE_NOTE_RELEASED) &&
+           (reason == LEASE_REASON_START || reason == LEASE_REASON_FREE || reason == LEASE_REASON_SHUTDOWN);
 }
 
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
@@ -209,7 +220,7 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
     stops_apply_note(&sc->stops, c, hooks_bad_check_code(&sc->hooks));
     starts_apply_note(&sc->starts, c, hooks_overdue_run(&sc->hooks), requests_current(&sc->requests)->origin);
     timers_apply_note(&sc->timers, c);
-    once_apply_note(&sc->ctx, c);
+    once_apply_note(&sc->once, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
         escapes_note_alarm(&sc->escapes);
@@ -224,7 +235,8 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
         history_add_lost_leader(&sc->history, c->note.reason);
     if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
         late_fence_note_takeover(&sc->late_fence);
-    history_add(&sc->history, &event);
+    if (!is_routine_of_command(sc, c))
+        history_add(&sc->history, &event);
     notifications_queue_note(&sc->notifications, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 

@@ -393,7 +393,8 @@ int reload_start(struct reload *r, struct config *config)
         log_warning("reload", "The sidecar starts with values that a reload has refused",
                     advise("Run {enable}: it says why"), "lease=%s options=%s", config->name,
                     LOG_QUOTE(r->refusal.options));
-    config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
+    if (!r->ctx->job) /* only enable and check compare it */
+        config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
     unlink(FSIO_PATH(config->run_dir, RUN_RESTART));
     return loop_watch_signal(r->ctx->loop, SIGHUP, on_hangup, r);
 }

@@ -39,6 +39,8 @@ static void on_signal(void *userdata, int signal)
              s->ctx->exiting ? "The sidecar is already shutting down"
                              : "Shutting down: the controller is stopped, then the lease is released",
              NULL, "lease=%s signal=%d", s->ctx->config->name, signal);
+    if (s->ctx->job && !s->ctx->exiting)
+        s->ctx->job->outcome->signalled_ns = clocks_boot_ns();
     begin(s);
 }
 

@@ -8,7 +8,6 @@
 
 #include "daemon/confinement.h"
 #include "daemon/controller/crash_cleanup.h"
-#include "daemon/controller/once.h"
 #include "daemon/endpoints.h"
 #include "daemon/execute.h"
 #include "daemon/notes.h"
@@ -21,9 +20,11 @@
 #include "util/log.h"
 #include "util/service.h"
 
-#define TICK_NS LEASE_NS_PER_S
+#define TICK_NS  LEASE_NS_PER_S
+#define BRIEF_NS (500 * LEASE_NS_PER_MS) /* R38.7 */
 
 static void on_wake(void *userdata);
+static void begin_routine(void *userdata);
 
 /*
  * R1, R7: shortens the saved lease by the time since the state file was read. The process may have stalled
@@ -87,6 +88,8 @@ static void run_steps(void *userdata)
     struct sidecar *sc = userdata;
     struct lease_event event;
 
+    once_update(&sc->once);
+    turn_update(&sc->turn);
     if (hooks_start_waits(&sc->hooks) && event_queue_is_empty(&sc->ctx.events))
         hooks_continue(&sc->hooks);
     fitness_report_if_changed(&sc->fitness);
@@ -106,12 +109,11 @@ static void run_steps(void *userdata)
         heartbeats_announce_priority(&sc->heartbeats);
         unit_watch_update(&sc->unit_watch);
         shutdown_update(&sc->shutdown);
+        once_update(&sc->once);
         stall_status_update(&sc->stall_status);
         schedule_wake(sc);
     }
     notes_raise_rogue_if_due(sc);
-    for (const struct statement_event *alarm; (alarm = timers_take_alarm(&sc->timers));)
-        notifications_queue_alarm(&sc->notifications, alarm);
     if (sc->ctx.report_due)
         status_update_report(&sc->status);
     if (sc->ctx.heartbeat_due)
@@ -140,6 +142,7 @@ static void on_saved(void *userdata, uint32_t id, int error)
 
     if (error < 0) {
         fitness_note_save_failed(&sc->fitness);
+        turn_take_save_error(&sc->turn, error);
         errors_set_last(&sc->errors, "state file: %s", strerror(-error));
         if (!errors_throttle(&sc->errors, errors_last(&sc->errors))) /* the write is retried */
             log_error("state",
@@ -194,6 +197,7 @@ static void on_probe(struct sidecar *sc, const struct client_answer *a)
         log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u",
                   sc->ctx.config->name, a->endpoint, a->error);
     push_and_step(sc, &e);
+    known_nodes_save(&sc->known_nodes);
 }
 
 /* The member list is valid only during the client's callback, so the core runs at once. */
@@ -204,9 +208,10 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
     bool could_overwrite = lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
     history_observe_leader(&sc->history);
-    if (!once_refuses_members(&sc->ctx) && members_accept_list(&sc->members, a)) {
+    if (turn_take_members(&sc->turn) && members_accept_list(&sc->members, a)) {
         push_and_step(sc, &e);
-        if (!could_overwrite && lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE) {
+        if (!could_overwrite && !sc->ctx.is_unlisted &&
+            lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE) {
             heartbeats_send(&sc->heartbeats); /* so that the others see us at once */
             /*
              * If the table was empty, read it again with our row, because only a row shows which columns
@@ -240,6 +245,7 @@ static void on_read(struct sidecar *sc, const struct client_answer *a)
                                      .instance_up_ns = a->instance_up_ns,
                                      .row = a->row}};
 
+    known_nodes_load(&sc->known_nodes, a);
     push_and_step(sc, &e);
     if (a->outcome == LEASE_RESULT_OK && lease_name_test_is_due(&sc->lease))
         members_read(&sc->members);
@@ -279,6 +285,9 @@ static void on_answer(const struct client_answer *a, void *userdata)
         break;
     case CLIENT_OTHER: client_deliver(a); break;
     }
+    turn_take_answer(&sc->turn, a);
+    if (sc->ctx.is_unlisted && a->error != 0 && a->error != ER_LOCK_DEADLOCK)
+        loop_set_timer(sc->ctx.loop, TIMER_TICK, 0, begin_routine, sc);
     run_steps(sc); /* now, because client_dispatch() may deliver another answer before it returns */
     stall_status_track_writes(&sc->stall_status, a);
     members_record_sightings(&sc->members, a);
@@ -329,11 +338,26 @@ static void on_tick(void *userdata)
     loop_set_inexact_timer(sc->ctx.loop, TIMER_TICK, TICK_NS, on_tick, sc);
 }
 
+/* Begins all that a member does regularly. */
+static void begin_routine(void *userdata)
+{
+    struct sidecar *sc = userdata;
+
+    if (sc->ctx.is_unlisted) {
+        sc->ctx.is_unlisted = false;
+        turn_take_ticket(&sc->turn);
+        once_store_start(&sc->once);
+    }
+    on_heartbeat_timer(sc);
+    on_tick(sc);
+}
+
 static int start_client(struct sidecar *sc)
 {
     struct client_config config;
 
     endpoints_fill_config(&sc->ctx, sc->ctx.config, &config);
+    config.defers_spare = sc->ctx.is_unlisted;
     return client_new(&config, on_answer, sc, &sc->ctx.client);
 }
 
@@ -402,6 +426,8 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
         copy_watch_init(&sc->copy_watch, saved->adopt);
     timers_init(&sc->timers);
     if (r >= 0)
+        r = once_init(&sc->once);
+    if (r >= 0)
         r = floating_ips_init(&sc->floating_ips, on_floating_ips, sc);
     if (r >= 0)
         r = tracking_start(&sc->tracking);
@@ -414,6 +440,7 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
     if (r < 0)
         return r;
     loop_set_after_callback(sc->ctx.loop, run_steps, sc);
+    turn_init(&sc->turn);
     controller_watch_init(&sc->controller);
     notifications_start(&sc->notifications);
     sync_child_init(&sc->sync);
@@ -427,8 +454,11 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
     push_and_step(sc, &e);
     guardian_start(&sc->guardian, report_previous_guardian, sc);
     run_steps(sc);
-    on_heartbeat_timer(sc);
-    on_tick(sc);
+    if (sc->ctx.is_unlisted) {
+        loop_set_timer(sc->ctx.loop, TIMER_TICK, BRIEF_NS, begin_routine, sc);
+    } else {
+        begin_routine(sc);
+    }
     run_steps(sc);
     return 0;
 }

@@ -16,6 +16,10 @@ void wiring_connect(struct sidecar *sc)
     WIRE(http_child, &sc->errors, &sc->guardian);
     WIRE(history, &sc->http_child);
     WIRE_CONTEXT(notifications);
+    WIRE(runs, &sc->notifications);
+    WIRE_CONTEXT(key);
+    WIRE_CONTEXT(known_nodes);
+    WIRE(once, &sc->guardian, &sc->history, &sc->key, &sc->runs);
     WIRE_CONTEXT(shutdown);
     WIRE(tracing, &sc->guardian);
     WIRE_CONTEXT(own_address);
@@ -27,7 +31,8 @@ void wiring_connect(struct sidecar *sc)
     WIRE(crashes, &sc->history);
     WIRE(late_fence, &sc->guardian, &sc->history, &sc->notifications);
     WIRE(packages, &sc->guardian);
-    WIRE(timers, &sc->history);
+    WIRE(job_results, &sc->runs);
+    WIRE(timers, &sc->history, &sc->job_results, &sc->notifications);
     WIRE(unit_watch, &sc->packages, &sc->shutdown, &sc->timers);
     WIRE(monitors, &sc->unit_watch);
     WIRE(escapes, &sc->controller);
@@ -41,8 +46,8 @@ void wiring_connect(struct sidecar *sc)
          &sc->timers);
     WIRE(requests, &sc->execution, &sc->members);
     WIRE(unfinished, &sc->requests);
-    WIRE(hooks, &sc->controller, &sc->escapes, &sc->floating_ips, &sc->guardian, &sc->own_address,
-         &sc->requests, &sc->starts, &sc->stops, &sc->timers, &sc->unit_watch);
+    WIRE(hooks, &sc->controller, &sc->escapes, &sc->floating_ips, &sc->guardian, &sc->key, &sc->once,
+         &sc->own_address, &sc->requests, &sc->starts, &sc->stops, &sc->timers, &sc->unit_watch);
     WIRE(failback, &sc->timers);
     WIRE(reload, &sc->floating_ips, &sc->hooks, &sc->http_child, &sc->monitors, &sc->notifications,
          &sc->own_address, &sc->sync);
@@ -51,10 +56,12 @@ void wiring_connect(struct sidecar *sc)
     WIRE(quick_status, &sc->reload);
     WIRE(why_not, &sc->errors, &sc->escapes, &sc->guardian, &sc->hooks, &sc->members, &sc->monitors,
          &sc->packages, &sc->stall_status, &sc->starts, &sc->tracking);
+    WIRE(turn, &sc->errors, &sc->key, &sc->members, &sc->once, &sc->why_not);
     WIRE(detail, &sc->escapes, &sc->fitness, &sc->floating_ips, &sc->hooks, &sc->packages, &sc->starts,
          &sc->sync, &sc->tracking);
-    WIRE(heartbeats, &sc->detail, &sc->http_child, &sc->members, &sc->monitors, &sc->packages, &sc->why_not);
-    WIRE(facts, &sc->copy_watch, &sc->errors, &sc->history);
+    WIRE(heartbeats, &sc->detail, &sc->http_child, &sc->members, &sc->monitors, &sc->packages, &sc->turn,
+         &sc->why_not);
+    WIRE(facts, &sc->copy_watch, &sc->errors, &sc->history, &sc->runs);
     WIRE(status, &sc->errors, &sc->facts, &sc->failback, &sc->floating_ips, &sc->guardian, &sc->http_child,
          &sc->monitors, &sc->notifications, &sc->reload, &sc->stall_status, &sc->starts, &sc->stops,
          &sc->sync, &sc->why_not);

@@ -5,6 +5,10 @@
  */
 #include "daemon/address/floating_ips.h"
 #include "daemon/address/tracking.h"
+#include "daemon/command/key.h"
+#include "daemon/command/known_nodes.h"
+#include "daemon/command/once.h"
+#include "daemon/command/turn.h"
 #include "daemon/context.h"
 #include "daemon/controller/controller_watch.h"
 #include "daemon/controller/copy_watch.h"
@@ -13,6 +17,7 @@
 #include "daemon/controller/force_stop.h"
 #include "daemon/controller/guardian.h"
 #include "daemon/controller/hooks.h"
+#include "daemon/controller/job_results.h"
 #include "daemon/controller/late_fence.h"
 #include "daemon/controller/packages.h"
 #include "daemon/controller/pid_directory_watch.h"
@@ -30,6 +35,7 @@
 #include "daemon/requests/execution.h"
 #include "daemon/requests/requests.h"
 #include "daemon/requests/unfinished.h"
+#include "daemon/runs.h"
 #include "daemon/shutdown.h"
 #include "daemon/status/detail.h"
 #include "daemon/status/errors.h"
@@ -64,6 +70,10 @@ struct sidecar {
     struct http_child http_child;
     struct history history;
     struct notifications notifications;
+    struct runs runs;
+    struct key key;
+    struct known_nodes known_nodes;
+    struct once once;
     struct shutdown shutdown;
     struct tracing tracing;
     struct own_address own_address;
@@ -75,6 +85,7 @@ struct sidecar {
     struct crashes crashes;
     struct late_fence late_fence;
     struct packages packages;
+    struct job_results job_results;
     struct timers timers;
     struct unit_watch unit_watch;
     struct monitors monitors;
@@ -94,6 +105,7 @@ struct sidecar {
     struct fitness fitness;
     struct quick_status quick_status;
     struct why_not_sources why_not;
+    struct turn turn;
     struct detail detail;
     struct heartbeats heartbeats;
     struct known_facts facts;

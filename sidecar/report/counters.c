@@ -1,5 +1,7 @@
 #include "report/counters.h"
 
+#include <string.h>
+
 void counters_write_sent(struct counters *c, enum lease_write kind, uint64_t now_ns)
 {
     c->renewing = kind == LEASE_WRITE_RENEW;
@@ -92,4 +94,18 @@ const char *counters_hook_name(enum counters_hook hook)
     static const char *const names[] = {"promote", "demote", "check", "fence", "precheck"};
 
     return hook < COUNTERS_HOOKS ? names[hook] : "?";
+}
+
+const char *counters_job_alarm_name(unsigned index)
+{
+    static const char *const names[COUNTERS_JOB_ALARMS] = {"job-missed", "job-killed", "job-unknown",
+                                                           "job-failed"};
+
+    return names[index];
+}
+
+void counters_count_job_alarm(struct counters *c, const char *what)
+{
+    for (unsigned i = 0; i < COUNTERS_JOB_ALARMS; i++)
+        c->job_alarms[i] += strcmp(what, counters_job_alarm_name(i)) == 0;
 }

@@ -28,6 +28,8 @@ enum counters_hook {
     COUNTERS_HOOKS
 };
 
+#define COUNTERS_JOB_ALARMS 4
+
 struct counters {
     uint64_t renewals[COUNTERS_OUTCOMES];
     struct histogram renewal_duration;    /* durations of confirmed renewals */
@@ -36,6 +38,7 @@ struct counters {
     uint64_t write_stalls;                /* write stalls in which this member kept leading */
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     uint64_t sync_alarms[SYNC_NOTES];
+    uint64_t job_alarms[COUNTERS_JOB_ALARMS];
     uint64_t late_fences;
     struct {
         uint64_t count, timeouts, total_ns, max_ns;
@@ -58,6 +61,7 @@ void counters_write_answered(struct counters *counters, enum lease_result answer
 void counters_write_timed_out(struct counters *counters); /* a timeout; ignored if no renewal is running */
 
 void counters_count_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
+void counters_count_job_alarm(struct counters *counters, const char *what);
 
 /* An end is ignored unless a start was counted. */
 void counters_hook_started(struct counters *counters, enum counters_hook hook, uint64_t now_ns);
@@ -70,3 +74,4 @@ uint64_t counters_fence_count(const struct counters *counters);
 
 const char *counters_outcome_name(enum counters_outcome outcome);
 const char *counters_hook_name(enum counters_hook hook);
+const char *counters_job_alarm_name(unsigned index);

@@ -237,6 +237,10 @@ static void add_leadership_findings(const struct lease_facts *f, struct lease_re
                    "nobody can lead through %s: %s", f->endpoint, f->unusable_reason);
     if (rows_lease_is_blocked(f->context.row) || f->context.freshness.stale_ms > 0)
         return;
+    if (f->summary->is_for_commands) {
+        rules_commands(f, report);
+        return;
+    }
     rules_leader(f, report);
     rules_failover(f, report);
 }
@@ -360,9 +364,10 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
     add_crash_loop_findings(f, ret);
     if (!f->members_unknown)
         add_edit_findings(f, ret);
+    rules_jobs(f, ret);
     add_alarm_findings(f, ret);
     add_hold_findings(f, ret);
-    if (f->members_unknown)
+    if (f->members_unknown || f->summary->is_for_commands)
         return;
     add_network_findings(f, ret);
     rules_members(f, ret);

@@ -41,3 +41,8 @@ void rules_members(const struct lease_facts *facts, struct lease_report *report)
 /* rules_changes.c: what an upgrade or a reload has left to do on a live member. */
 void rules_changes(const struct lease_facts *facts, const struct rows_member *member,
                    struct lease_report *report);
+
+void rules_jobs(const struct lease_facts *facts, struct lease_report *report);
+
+/* For a lease of commands, in place of the rules about its leader, its standbys and its members. */
+void rules_commands(const struct lease_facts *facts, struct lease_report *report);

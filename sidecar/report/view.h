@@ -152,6 +152,7 @@ struct view {
     struct counters counters;
     struct view_constants constants;
     struct view_details details;
+    struct jobs jobs;           /* none if they were not read lately */
     struct lease_report report; /* made with the details. It is last: see view_size() */
 };
 

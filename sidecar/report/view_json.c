@@ -1,6 +1,7 @@
 #include "report/view_json.h"
 
 #include "report/sync_cost.h"
+#include "util/format.h"
 #include "util/macro.h"
 
 /* Keeps status.json small. The verbs, also those of older versions, read it only up to a fixed size. */
@@ -312,4 +313,30 @@ json_t *view_json_for_request(const struct view *v, const struct view_now *now)
     json_object_set_new(o, "write_stall", view_json_write_stall(&stall, &v->row));
     view_json_add_report(o, view_report(v, now), STATUS_WARNINGS_MAX);
     return o;
+}
+
+static json_t *time_json(uint64_t ms)
+{
+    return json_pack("s?", ms == 0 ? NULL : format_utc_ms(ms, ' ', (char[FORMAT_TIME_SIZE]){""}));
+}
+
+json_t *view_json_jobs(const struct jobs *jobs)
+{
+    json_t *list = json_array();
+
+    for (const struct job *job = jobs->list; job < jobs->list + jobs->count; job++) {
+        const struct run *run = &job->last;
+
+        json_array_append_new(
+            list, json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:s, s:s, s:o, s:o, s:s?, s:o, s:o}", "job",
+                            run->job, "member", run->member, "started_at", time_json(run->started_ms),
+                            "duration_ms", run->has_duration ? u64_json(run->duration_ms) : json_null(),
+                            "outcome", run_outcome_name(run->outcome), "exit_status",
+                            run->has_status ? u64_json(run->status) : json_null(), "cause", run->cause,
+                            "text", run_describe(run, (char[RUN_TEXT_SIZE]){""}), "failures",
+                            u64_json(job->failures), "last_good_at", time_json(job->good_ms), "running_on",
+                            job->running_on[0] ? job->running_on : NULL, "running_since",
+                            time_json(job->running_since_ms), "next_at", time_json(job->next_ms)));
+    }
+    return list;
 }

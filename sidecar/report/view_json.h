@@ -28,3 +28,6 @@ json_t *view_json_sync(const struct sync_summary *summary, const struct lease_ro
 /* Adds to @object the fields of "sync" that sync_cost.h computes. */
 void view_json_add_sync_cost(json_t *object, const struct sync_summary *summary, const struct lease_row *row,
                              uint64_t stall_ms);
+
+/* The field "jobs" of `list` and the dashboard. */
+json_t *view_json_jobs(const struct jobs *jobs);

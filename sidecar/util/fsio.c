@@ -357,6 +357,13 @@ int fsio_is_private(int fd)
     return mask == 0 ? 1 : acl_is_private(fd, mask);
 }
 
+int fsio_is_private_to_owner(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) < 0 ? -errno : S_ISREG(st.st_mode) && (st.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
 bool fsio_is_locked(const char *path)
 {
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);

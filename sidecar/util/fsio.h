@@ -88,6 +88,9 @@ int fsio_sync_parent(const char *path);
  */
 int fsio_is_private(int fd);
 
+/* The same, but its owner may be any user, and nobody else has access. */
+int fsio_is_private_to_owner(int fd);
+
 /* Does another process hold a POSIX write lock on @path? It takes no lock, so it disturbs no such process. */
 bool fsio_is_locked(const char *path);
 

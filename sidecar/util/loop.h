@@ -35,7 +35,7 @@ void loop_unwatch(struct loop *loop, int fd);
 int loop_watch_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata);
 
 /* One-shot timer @index (0..LOOP_TIMERS-1), in @delay_ns from now; replaces the one that was set. */
-#define LOOP_TIMERS 11
+#define LOOP_TIMERS 13
 int loop_set_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
 /*

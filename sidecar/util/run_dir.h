@@ -55,7 +55,7 @@
 #define RUN_IDENTITY        "identity"        /* controller/identity.h */
 #define RUN_HOLDER_IDENTITY "identity.holder" /* the one that the last holder has published */
 #define RUN_START_CONTEXT   "start-as-before" /* cli/setup/start_context.h */
-#define RUN_ONCE_SOCKET     "once.socket"     /* controller/once.h */
+#define RUN_NODES           "nodes"           /* daemon/command/known_nodes.h */
 /* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
 #define RUN_PROCESS_STARTED "process.started"
 /* The path of the command's log. A hook removes this file when it stops the command or reports its end. */
@@ -64,9 +64,11 @@
 #define RUN_LOG_PATH "process.log"
 
 /* ---- units (controller/unit.h) ---- */
-#define RUN_GATE           "only-galera-lease-starts-it" /* systemd shows this name in a refusal */
-#define RUN_STARTED_DIR    "started-by-galera-lease"     /* a file for each daemon that may not start again */
-#define RUN_UNIT_ENV       "controller.env"              /* the lease variables for the units */
+#define RUN_GATE "only-galera-lease-starts-it" /* systemd shows this name in a refusal */
+#define RUN_CLOSED_GATE                                                                                      \
+    "unit.closed" /* the last gate, until the timers and sockets are known to have stopped */
+#define RUN_STARTED_DIR    "started-by-galera-lease" /* a file for each daemon that may not start again */
+#define RUN_UNIT_ENV       "controller.env"          /* the lease variables for the units */
 #define RUN_UNIT_RECORD    "unit.record"
 #define RUN_UNIT_NAMES     "unit.cgroup" /* its second line: the configured units of that record */
 #define RUN_UNIT_CANCELLED "unit.cancelled"
@@ -74,9 +76,10 @@
 #define RUN_ESCAPED_PREFIX "unit.escaped." /* and the boot id (controller/escaped.h) */
 
 /* ---- timers (controller/systemd/timer_run.h) ---- */
-#define RUN_TIMERS_ORDER "timers.order" /* for the promote hook: covered_ms, quiet_ms, and the two flags */
-#define RUN_TIMERS_START "timers.start" /* from it: covered_ms is the stamp, and the gaps are filled in */
-#define RUN_TIMERS_STOP  "timers.stop"  /* from the demote or the fence hook: the last run */
+#define RUN_TIMERS_ORDER  "timers.order"  /* for the promote hook: what the row and the claim show */
+#define RUN_TIMERS_START  "timers.start"  /* from it: the gaps, and the plans, which the keeper updates */
+#define RUN_TIMERS_BLOCKS "timers.blocks" /* a directory (controller/systemd/timer_keeper.h) */
+#define RUN_TIMERS_STOP   "timers.stop"   /* from the demote or the fence hook: the last run */
 
 /* ---- a package's upgrade (controller/systemd/package_stop.h) ---- */
 #define RUN_PACKAGE_STOPPED    "package.stopped"

@@ -35,12 +35,12 @@ def as_nobody(member, mode, line):
     return done.returncode, done.stdout + done.stderr
 
 
-def test_cron_line_of_an_ordinary_user(group):
+def test_script_of_an_ordinary_user(group):
     first, second = add(group, 2)
     first.prefix = ["sh", "-c", 'umask 077; exec "$@"', "sh"]
     start(group)
     guide = (ROOT / "docs/controllers.md").read_text()
-    line = re.search(r"\* app (galera-lease .* && )", guide)[1] + "echo job"
+    line = re.search(r"`(galera-lease status .* --is-leader)`", guide)[1] + " && echo job"
     for mode in ("644", "600"):
         assert as_nobody(first, mode, line) == (0, "job\n") and as_nobody(second, mode, line) == (3, "")
     code, output = as_nobody(first, "644", line.replace("app", "apq"))

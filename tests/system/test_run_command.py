@@ -1,75 +1,23 @@
 """`galera-lease run -- COMMAND` (R38)."""
 
 import os
-import pathlib
-import pty
 import signal
 import subprocess
 import time
 
 import pytest
+from members.commands import GAVE_UP, LOST, NOT_STARTED, finish, rows, sidecar_of, start, start_ticker
+from members.commands import two_hosts  # noqa: F401 (a fixture)
+from members.commands import wait_member, wrapper
 from members.sidecars import BINARY, TICKER, wait_for
 from observers.observer import spans
 
 pytestmark = pytest.mark.ci
-LOST, NOT_STARTED = 124, 125
-STARTED = []  # the fixture ends them
 NOBODY = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
 
 
-@pytest.fixture
-def hosts(group):
-    """Two configurations without a controller."""
-    for index in (1, 2):
-        member = group.add(index)
-        member.hook = {}
-        member.write_config()
-    group.init()
-    yield group.members
-    for process in STARTED:
-        process.terminate()
-        process.wait(30)
-    STARTED.clear()
-
-
-def arguments(member, *command):
-    inside = ["nsenter", f"--net=/run/netns/{member.node.ns}"]
-    return [*inside, *member.prefix, BINARY, "run", "--config", member.config, "--", *command]
-
-
-def start(member, *command, **options):
-    options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
-    STARTED.append(subprocess.Popen(arguments(member, *command), text=True, **options))
-    return STARTED[-1]
-
-
-def finish(process, typed=None):
-    output, errors = process.communicate(typed, timeout=60)
-    return process.returncode, output, errors
-
-
-def start_ticker(member, **options):
-    count = len(spans(member.group))
-    process = start(member, TICKER, member.ticks, **options)
-    wait_for("the command", lambda: len(spans(member.group)) > count, 15)
-    return process
-
-
-def rows(member, sql):
-    return member.node.causal(sql, (member.group.lease,))
-
-
-def events(member):
-    return {row[0] for row in rows(member, "SELECT what FROM galera_lease.event WHERE lease = %s")}
-
-
-def wait_member(member):
-    listed = "SELECT name FROM galera_lease.member WHERE lease = %s"
-    wait_for("its row", lambda: (member.name,) in rows(member, listed), 10)
-
-
-def sidecar_of(process):
-    return int(pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()[0])
+def lease_row(member):
+    return rows(member, "SELECT state, epoch FROM galera_lease.lease WHERE name = %s")[0]
 
 
 def test_command_runs_as_without_us(hosts, tmp_path):
@@ -82,9 +30,9 @@ def test_command_runs_as_without_us(hosts, tmp_path):
     assert finish(start(one, "sh", "-c", "kill -USR1 $$"))[0] == 128 + signal.SIGUSR1
     assert finish(start(one, "no-such-program"))[0] == 127
     assert finish(start(one, tmp_path))[0] == 126
-    assert rows(one, "SELECT state, epoch FROM galera_lease.lease WHERE name = %s")[0] == ("free", 5)
-    assert not rows(one, "SELECT name FROM galera_lease.member WHERE lease = %s")
-    assert "crashed" not in events(one)
+    assert lease_row(one) == ("free", 5)
+    assert not rows(one, "SELECT name FROM galera_lease.member WHERE lease = %s AND role <> 'ended'")
+    assert not rows(one, "SELECT what FROM galera_lease.event WHERE lease = %s")
 
 
 def test_commands_take_turns_here_and_on_other_hosts(hosts, tmp_path):
@@ -110,22 +58,6 @@ def test_signals_reach_the_command_or_end_the_wait(hosts):
     assert finish(running)[0] == 3
 
 
-@pytest.mark.slice
-def test_ctrl_z_stops_nothing_and_ctrl_c_ends_it(hosts):
-    one = hosts[0]
-    keyboard, terminal = pty.openpty()
-    shell = ["setsid", "--ctty", "bash", "--norc", "-mc", '"$@"; echo "code $?"', "bash"]
-    command = arguments(one, "sh", "-c", f"{TICKER} {one.ticks}; true")
-    STARTED.append(subprocess.Popen(shell + command, stdin=terminal, stdout=subprocess.PIPE, stderr=terminal))
-    wait_for("the command", lambda: spans(one.group), 15)
-    os.write(keyboard, b"\x1a")
-    time.sleep(7)  # more than a ttl
-    assert STARTED[-1].poll() is None and "demoting" not in events(one)
-    assert time.clock_gettime_ns(time.CLOCK_BOOTTIME) - one.starts()[0][3] < 1e9
-    os.write(keyboard, b"\x03")
-    assert STARTED[-1].stdout.read() == b"code 130\n"
-
-
 def test_it_works_as_process_1_and_without_root(hosts, tmp_path):
     one = hosts[0]
     subprocess.run(["chown", "-R", "nobody", one.dir, one.group.dir / "password"], check=True)
@@ -135,7 +67,7 @@ def test_it_works_as_process_1_and_without_root(hosts, tmp_path):
     assert [process.stdout.readline() for _ in range(2)] == ["nobody\n", "0\n"]
     os.kill(sidecar_of(process), signal.SIGTERM)  # the child of unshare
     assert finish(process) == (5, "", "")
-    assert "released" in events(one)
+    assert lease_row(one) == ("free", 1)
 
 
 SLOW_FAULTS = [pytest.param(f, marks=pytest.mark.slice) for f in ("killed-sidecar", "killed-guardian-too")]
@@ -147,6 +79,7 @@ def test_lost_lease_ends_the_command_for_good(hosts, fault):
     process, waiting = start_ticker(one), start(two, TICKER, two.ticks)
     wait_member(two)
     sidecar = sidecar_of(process)
+    wait_member(one, "leader")
     if fault == "step-down":
         refused = one.cli("restart")
         assert refused.returncode == 1 and "runs a command once" in refused.stdout + refused.stderr
@@ -168,11 +101,80 @@ def test_lost_lease_ends_the_command_for_good(hosts, fault):
     assert len(one.starts()) == 1
 
 
+def test_earlier_signal_does_not_hide_a_lost_lease(hosts):
+    one = hosts[0]
+    script = "trap 'echo hup' HUP; trap 'exit 0' TERM; echo up; while :; do sleep 0.1; done"
+    process = start(one, "sh", "-c", script)
+    assert process.stdout.readline() == "up\n"
+    process.send_signal(signal.SIGHUP)
+    assert process.stdout.readline() == "hup\n"
+    wait_member(one, "leader")
+    one.cli("stop", "--reason", "x")
+    assert finish(process)[0] == LOST
+
+
+def test_wait_is_given_up_only_to_a_holder_that_lives(hosts):
+    one, two = hosts
+    holder = start_ticker(one)
+    for member in hosts:
+        assert finish(start(member, "echo", "ran", flags=["--no-wait"])) == (GAVE_UP, "", "")
+        began = time.monotonic()
+        assert finish(start(member, "echo", "ran", flags=["--timeout", "1s"])) == (GAVE_UP, "", "")
+        assert time.monotonic() - began >= 1
+    os.kill(sidecar_of(holder), signal.SIGKILL)
+    assert finish(start(two, "echo", "ran", flags=["--no-wait"]))[:2] == (0, "ran\n")
+
+
+def test_waiting_hosts_are_served_in_their_order(hosts, tmp_path):
+    one, two = hosts
+    three = one.group.add(3)
+    three.hook = {}
+    three.write_config()
+    holder, waiting = start_ticker(one), []
+    for member in three, two:
+        waiting.append(start(member, "sh", "-c", f"echo {member.name} >>{tmp_path}/order; sleep 0.3"))
+        wait_member(member)
+    waiting.append(start(one, "sh", "-c", f"echo m1 >>{tmp_path}/order"))
+    holder.terminate()
+    assert [finish(process)[0] for process in waiting] == [0, 0, 0]
+    assert (tmp_path / "order").read_text().split() == ["m3", "m2", "m1"]
+
+
+@pytest.mark.slice
+def test_wait_outlasts_a_restart_of_the_own_node(hosts):
+    one, two = hosts
+    two.options["own_node_first"] = True
+    two.write_config()
+    holder, waiting = start_ticker(one), start(two, "echo", "ran")
+    wait_member(two)
+    two.node.stop()
+    time.sleep(8)
+    two.node.start()
+    two.node.wait_synced()
+    holder.terminate()
+    code, output, errors = finish(waiting)
+    assert (code, output) == (0, "ran\n"), errors
+
+
+def test_command_inside_a_command_is_refused(hosts):
+    for inner in hosts:
+        code, output, errors = finish(start(hosts[0], *wrapper(inner), "echo", "ran"))
+        assert (code, output) == (NOT_STARTED, "") and "would wait for ever" in errors
+
+
+def test_full_disk_ends_the_wait(hosts):
+    one = hosts[0]
+    fill = f'mount -t tmpfs -o size=4k none {one.state}; head -c 4096 /dev/zero >{one.state}/x; exec "$@"'
+    one.prefix = ["unshare", "-m", "sh", "-c", fill, "sh"]
+    code, output, errors = finish(start(one, "echo", "ran"))
+    assert (code, output) == (NOT_STARTED, "") and f"space in {one.state}" in errors
+
+
 def test_killed_front_takes_the_command_with_it(hosts):
     one = hosts[0]
     start_ticker(one).kill()
     assert finish(start(one, "echo", "next")) == (0, "next\n", "")
-    assert "released" in events(one)
+    assert lease_row(one) == ("free", 2)
 
 
 @pytest.mark.slice
@@ -180,7 +182,7 @@ def test_next_run_resumes_no_earlier_command(hosts):
     """All that would stop the command is killed, so it outlives its run."""
     one = hosts[0]
     process = start_ticker(one)
-    wait_for("its saved state", lambda: "leading" in events(one), 10)
+    wait_member(one, "leader")
     pids = [process.pid, sidecar_of(process), int((one.run / "guardian").read_text().split()[1]) % (1 << 22)]
     for number in signal.SIGSTOP, signal.SIGKILL:
         for pid in reversed(pids):
@@ -195,7 +197,7 @@ def test_lease_of_a_controller_is_refused(hosts, tmp_path):
     wait_member(two)
     controller = one.group.add(3).start()
     code, _, errors = finish(waiting)
-    assert code == NOT_STARTED and "other-controller" in errors
+    assert code == NOT_STARTED and "belongs to a controller" in errors
     running.terminate()
     finish(running)
     wait_for("its controller", controller.starts, 15)

@@ -72,6 +72,8 @@ unit_tests = {
     '-Wl,--wrap=clocks_boot_ns,--wrap=clocks_until_ns,--wrap=clocks_sleep']},
   'copies': {'deps': [hook_dep], 'timeout': 120},
   'timer': {'deps': [units_dep, db_dep]},
+  'timer_plan': {'deps': [units_dep, db_dep]},
+  'run_job': {'deps': [cli_dep]},
   'scripts': {'deps': [hook_dep, units_dep]},
   'start_context': {'deps': [cli_dep]},
   'setup': {'deps': [cli_dep]},

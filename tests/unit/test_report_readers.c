@@ -56,8 +56,9 @@ static bool reaches_check(const struct report_kind_info *info)
 /* Its table shows the leader, and it prints the alarms one by one. */
 static bool reaches_list(const struct report_kind_info *info)
 {
-    const struct listing listing = {
-        .facts = &(struct lease_facts){}, .report = &view.report, .alarms = &(struct table){}};
+    const struct listing listing = {.facts = &(struct lease_facts){.summary = &(struct lease_summary){}},
+                                    .report = &view.report,
+                                    .alarms = &(struct table){}};
     enum report_kind kind = view.report.list[0].kind;
     _cleanup_(freep) char *text = NULL;
     size_t size;
@@ -65,7 +66,7 @@ static bool reaches_list(const struct report_kind_info *info)
 
     listing_print_notices(&listing, info->level < FINDING_STATE, file);
     fclose(file);
-    return kind == REPORT_LEADER || kind == REPORT_ALARMS || (strstr(text, TEXT) && strstr(text, REMEDY));
+    return info->level == FINDING_OK || kind == REPORT_ALARMS || (strstr(text, TEXT) && strstr(text, REMEDY));
 }
 
 /* `status` and the dashboard print these two arrays. */
@@ -77,7 +78,7 @@ static bool reaches_json(const struct report_kind_info *info)
     view_json_add_report(json, &view.report, 1);
     json_unpack(json, "{s:[{s:s, s:s, s:s}]}", info->level >= FINDING_STATE ? "warnings" : "notes", "code",
                 &code, "text", &text, "action", &action);
-    return view.report.list[0].kind == REPORT_LEADER ||
+    return info->level == FINDING_OK ||
            (strcmp(code, info->code) == 0 && strstr(text, TEXT) && strstr(action, REMEDY));
 }
 
@@ -88,7 +89,7 @@ static bool reaches_metrics(const struct report_kind_info *info)
 
     strbuf_init(&out, text, sizeof text);
     metrics_render(&view, &(struct view_now){}, &out);
-    return view.report.list[0].kind == REPORT_LEADER || strstr(text, FORMAT(64, "code=\"%s\"", info->code));
+    return info->level == FINDING_OK || strstr(text, FORMAT(64, "code=\"%s\"", info->code));
 }
 
 static void test_each_kind_reaches_check(void **state)

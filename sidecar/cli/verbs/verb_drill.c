@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/drill/drill_print.h"
+#include "cli/running_job.h"
 #include "cli/session.h"
 #include "cli/terminal.h"
 #include "database/blocking/blocking_request.h"
@@ -40,7 +41,7 @@ struct job {
     struct table *failures;
 
     bool asked; /* we have sent a request, so the database may have it */
-    uint64_t recorded_epoch, recorded_ns;
+    uint64_t recorded_epoch, recorded_ns, paused_ns;
 };
 
 static volatile sig_atomic_t last_signal;
@@ -95,6 +96,8 @@ static int read_running_job(struct job *j)
                 : BLOCKING_OK;
 
     strcpy(j->view.job, timer_find_running(timers, j->row.version.epoch, &timer) ? timer.job : "");
+    if (j->view.job[0] && j->drill.awaited_job[0])
+        running_job_pause_timers(j->session, &j->paused_ns);
     return r;
 }
 

@@ -410,6 +410,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
 {
     return (struct schema_plan){.lease = c->name,
                                 .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
+                                .for_commands = config_driver(c)->starts_once,
                                 .sidecar = {.user = c->user},
                                 .proof = c->tls_by_password ? SCHEMA_PROOF_ALWAYS : SCHEMA_PROOF_IF_PRESENT,
                                 .confine = o->confine,

@@ -204,6 +204,9 @@ int verb_run(struct session *s)
         unreadable_keep_notes(NULL);
     if (o->has_command)
         return run_once(s);
+    if (o->once_key || o->once_per_ns != 0 || o->timeout_given || !o->wait)
+        return output_verb_fail(CLI_USAGE, "run",
+                                "--once, --once-per, --timeout and --no-wait need a COMMAND after --");
     if (o->json && !o->print_config && !o->check_config)
         return output_verb_fail(CLI_USAGE, "run", "--json is for --print-config and --check-config");
     if (o->print_config && o->check_config)
@@ -216,5 +219,8 @@ int verb_run(struct session *s)
 
     if (r != CLI_OK)
         return r;
-    exit_now(daemon_run(s->config, o->trace));
+    if (config_driver(s->config)->starts_once)
+        return output_fail(CLI_USAGE, "the lease %s is for commands, and has no daemon\n{run} -- COMMAND",
+                           s->config->name);
+    exit_now(daemon_run(s->config, o->trace, NULL));
 }

@@ -436,7 +436,7 @@ int verb_start(struct session *s)
     bool was_starting = !job.block_changed && job.latest.row.state != LEASE_ROW_FREE;
     uint64_t after_epoch = sub_u64(job.latest.row.version.epoch, was_starting);
 
-    r = await_start(&job, after_epoch);
+    r = config_driver(s->config)->starts_once ? CLI_OK : await_start(&job, after_epoch);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);
     if (r == CLI_OK && has_leader(&job))

@@ -7,6 +7,8 @@
  * It gives the hook its own session and cgroup, and default signals. A promote hook also gets supervisors
  * (supervise.h), and runs only if the guardian's page still allows this epoch to start. The sidecar has
  * threads, so it cannot do this itself between fork and exec.
+ *
+ * A parked launcher (controller/proc/parked.h) gets these arguments later, and keeps the user's context.
  */
 #include <errno.h>
 #include <libgen.h>
@@ -23,6 +25,7 @@
 #include "controller/command.h"
 #include "controller/guardian/device.h"
 #include "controller/guardian/page.h"
+#include "controller/guardian/runner.h"
 #include "controller/guardian/supervise.h"
 #include "controller/proc/child.h"
 #include "controller/proc/priority.h"
@@ -189,26 +192,52 @@ static bool parse_options(int argc, char *argv[], struct options *ret)
     return i + 1 < argc;
 }
 
+static void supervise(struct options *o, int output_fd)
+{
+    int r = supervise_fork(o->record, o->report_fd, output_fd, &o->cgroup);
+
+    errno = -r;
+    if (r == -EBUSY) {
+        fprintf(stderr, "something of the controller runs already, so none is started: see %s\n", o->record);
+        exit(CHILD_EXIT_SETUP);
+    }
+    if (r < 0)
+        die(CHILD_EXIT_SETUP, "cannot supervise", o->program[0]);
+}
+
+static int launch_parked(int argc, char *argv[])
+{
+    static struct parked_order order;
+    struct options o;
+
+    prctl(PR_SET_NAME, "lease-supervise");
+    if (!parked_await_order(argc, argv, &order) || !parse_options(order.argc, order.argv, &o) || !o.record)
+        return CHILD_EXIT_SETUP;
+    for (char **variable = order.envp; *variable; variable++)
+        if (starts_with(*variable, "GALERA_LEASE_") && putenv(*variable) != 0)
+            die(CHILD_EXIT_SETUP, "cannot set", *variable);
+    o.report_fd = order.fds[PARKED_FD_REPORT];
+    supervise(&o, order.fds[PARKED_FD_OUTPUT]);
+    if (o.cgroup)
+        join_cgroup(o.cgroup, true);
+    require_start_allowed(order.fds[PARKED_FD_PAGE], o.epoch);
+    for (size_t i = 0; i < PARKED_FDS; i++)
+        close(order.fds[i]);
+    return runner_start(&order);
+}
+
 int main(int argc, char *argv[])
 {
     struct options o;
 
+    if (argc > 1 && strcmp(argv[1], PARKED_FLAG) == 0)
+        return launch_parked(argc - 2, argv + 2);
     if (!parse_options(argc, argv, &o))
         return usage();
-    if (o.record) {
-        int r = supervise_fork(o.record, o.report_fd, &o.cgroup);
-
-        errno = -r;
-        if (r == -EBUSY) {
-            fprintf(stderr, "something of the controller runs already, so none is started: see %s\n",
-                    o.record);
-            return CHILD_EXIT_SETUP;
-        }
-        if (r < 0)
-            die(CHILD_EXIT_SETUP, "cannot supervise", o.program[0]);
-    } else if (o.parent != 0) {
+    if (o.record)
+        supervise(&o, -1);
+    else if (o.parent != 0)
         die_with_parent((pid_t)o.parent);
-    }
     setsid(); /* fails only if we already lead a process group */
     if (o.urgent)
         priority_raise_uninherited();

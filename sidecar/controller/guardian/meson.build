@@ -11,5 +11,5 @@ libguardian_process = static_library('guardian_process', 'process.c', include_di
 guardian_process_dep = declare_dependency(link_with: libguardian_process, include_directories: inc_sidecar)
 
 # ../libexec links the two programs.
-launch_sources = files('launch.c', 'supervise.c')
+launch_sources = files('launch.c', 'runner.c', 'supervise.c')
 guardian_sources = files('main.c', 'orphan.c', 'watchdog.c')

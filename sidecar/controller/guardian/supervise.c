@@ -56,6 +56,30 @@ static void pin_in_memory(void)
     mlockall(MCL_CURRENT);
 }
 
+/* Signals to the group of the sidecar, or of the user, must not reach the supervisors. */
+static void leave_session(void)
+{
+    setsid();
+    priority_raise();
+}
+
+/* Negative entries of @kept are ignored. */
+static void close_others(const int *kept, size_t count)
+{
+    for (unsigned first = 0;;) {
+        unsigned next = ~0U;
+
+        for (size_t i = 0; i < count; i++)
+            if (kept[i] >= (int)first && (unsigned)kept[i] < next)
+                next = (unsigned)kept[i];
+        if (next > first)
+            close_range(first, next - 1, 0);
+        if (next == ~0U)
+            return;
+        first = next + 1;
+    }
+}
+
 /* ---------------------------------------------------------------- the outer supervisor */
 
 /* It writes the controller's log. The supervisor does not, because no file may delay its kill. */
@@ -64,6 +88,7 @@ struct outer {
     pid_t supervisor;
     int record_fd, signal_fd;
     int output[2]; /* the pipe for the hook's stdout and stderr */
+    int log_fd;    /* CONTROLLER_LOG_FD; -1: the hook keeps the caller's descriptors */
     struct controller_log log;
 };
 
@@ -82,7 +107,7 @@ static void log_until_supervisor_ends(struct outer *o)
 {
     struct pollfd fds[] = {{.fd = o->signal_fd, .events = POLLIN},
                            {.fd = -1, .events = POLLIN}, /* the hook's pipe */
-                           {.fd = CONTROLLER_LOG_FD, .events = POLLIN}};
+                           {.fd = o->log_fd, .events = POLLIN}};
     struct signalfd_siginfo si;
 
     while (waitpid(o->supervisor, NULL, WNOHANG | __WALL) == 0) {
@@ -96,28 +121,19 @@ static void log_until_supervisor_ends(struct outer *o)
     }
 }
 
-static void close_others(const struct outer *o)
-{
-    const int kept[] = {o->record_fd, o->signal_fd, o->output[0], CONTROLLER_LOG_FD};
-    int last = 0;
-
-    for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
-        last = kept[i] > last ? kept[i] : last;
-    for (int fd = 0; fd < last; fd++)
-        if (fd != kept[0] && fd != kept[1] && fd != kept[2] && fd != kept[3])
-            close(fd);
-    close_range((unsigned)last + 1, ~0U, 0);
-}
-
 [[noreturn]] static void run_outer(struct outer *o)
 {
-    close_others(o);
+    const int kept[] = {o->record_fd, o->signal_fd, o->output[0], o->log_fd};
+
+    if (o->log_fd < 0)
+        leave_session();
+    close_others(kept, ARRAY_SIZE(kept));
     pin_in_memory();
     log_until_supervisor_ends(o);
     tree_kill_descendants();
     tree_record_stopped(o->record_fd);
     copy_to_log(o, o->output[0]);
-    copy_to_log(o, CONTROLLER_LOG_FD);
+    copy_to_log(o, o->log_fd);
     _exit(0);
 }
 
@@ -153,14 +169,15 @@ static int open_signals(int other)
     return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static int outer_init(struct outer *o, const char *record)
+static int outer_init(struct outer *o, const char *record, bool has_log)
 {
-    int r = open_command_pipe(); /* first, because it needs a fixed descriptor */
+    int r = has_log ? open_command_pipe() : 0; /* first, because it needs a fixed descriptor */
 
     *o = (struct outer){.log = {.run_dir = getenv_or_empty("GALERA_LEASE_RUNDIR"),
                                 .lease = getenv_or_empty("GALERA_LEASE_NAME"),
                                 .journal_socket = getenv(CONTROLLER_LOG_JOURNAL_VARIABLE),
                                 .journal_fd = -1},
+                        .log_fd = has_log ? CONTROLLER_LOG_FD : -1,
                         .signal_fd = open_signals(HOOK_ENDED_SIGNAL)};
     if (r < 0)
         return r;
@@ -363,8 +380,10 @@ static void report_hook_exit(struct supervisor *s, bool has_children)
 }
 
 /* Returns 0 in the hook. In the supervisor, returns the hook's pid or a negative errno. */
-static pid_t start_hook(struct supervisor *s, const int out[2], const char **cgroup)
+static pid_t start_hook(struct supervisor *s, const struct outer *o, const char **cgroup)
 {
+    const int *out = o->output;
+
     s->output_fd = out[0];
     unsetenv(CONTROLLER_LOG_JOURNAL_VARIABLE);
     pid_t pid = *cgroup ? cgroup_fork(*cgroup) : -1;
@@ -373,14 +392,23 @@ static pid_t start_hook(struct supervisor *s, const int out[2], const char **cgr
         pid = fork();
     else
         *cgroup = NULL;
-    if (pid == 0 && (dup2(out[1], 1) < 0 || dup2(out[1], 2) < 0))
+    if (pid == 0 && o->log_fd >= 0 && (dup2(out[1], 1) < 0 || dup2(out[1], 2) < 0))
         _exit(1);
     close(out[1]);
     return pid < 0 ? -errno : pid;
 }
 
-static int become_supervisor(const char *record, const struct outer *o, int report_fd, pid_t outer,
-                             const char **cgroup)
+static void leave_caller(const struct supervisor *s, int output_fd)
+{
+    const int kept[] = {STDOUT_FILENO, s->record_fd, s->report_fd, s->outer_fd, s->signal_fd, s->output_fd};
+
+    leave_session();
+    dup2(output_fd, STDOUT_FILENO);
+    close_others(kept, ARRAY_SIZE(kept));
+}
+
+static int become_supervisor(const char *record, const struct outer *o, int report_fd, int output_fd,
+                             pid_t outer, const char **cgroup)
 {
     struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
                            .outer = outer,
@@ -395,36 +423,38 @@ static int become_supervisor(const char *record, const struct outer *o, int repo
         return -errno;
     /* A failure is ignored: the guardian also learns of this supervisor through its page. */
     tree_record_commit(o->record_fd, record, &tree);
-    s.hook_pid = start_hook(&s, o->output, cgroup);
+    s.hook_pid = start_hook(&s, o, cgroup);
+    if (s.hook_pid > 0 && output_fd >= 0)
+        leave_caller(&s, output_fd);
     if (s.hook_pid > 0)
         run_supervisor(&s);
     return (int)s.hook_pid;
 }
 
-int supervise_fork(const char *record, int report_fd, const char **cgroup)
+int supervise_fork(const char *record, int report_fd, int output_fd, const char **cgroup)
 {
     pid_t outer = getpid();
     struct outer o;
     struct tree last;
     sigset_t all;
 
-    /* Only SIGKILL may end the supervisors. Signals to the sidecar's group must not reach them. */
+    /* Only SIGKILL may end the supervisors. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     prctl(PR_SET_NAME, "lease-supervise"); /* `pkill galera-lease` must not match it */
-    setsid();
-    priority_raise();
+    if (output_fd < 0)
+        leave_session();
     if (tree_probe_path(record, &last) == TREE_RUNNING)
         return -EBUSY;
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
-    int r = outer_init(&o, record);
+    int r = outer_init(&o, record, output_fd < 0);
 
     if (r < 0)
         return r;
     o.supervisor = fork();
     if (o.supervisor == 0)
-        return become_supervisor(record, &o, report_fd, outer, cgroup);
+        return become_supervisor(record, &o, report_fd, output_fd, outer, cgroup);
     if (o.supervisor < 0)
         return -errno;
     run_outer(&o);

@@ -13,8 +13,11 @@
  * the read end is closed, an unfinished hook is killed with all that it started. The hook's output goes to
  * the caller's stdout. What is printed after the hook's end goes to the controller's log.
  *
+ * Unless @output_fd is -1, the hook keeps the caller's session, priority and descriptors instead. The
+ * supervisors then leave that session after their fork, and have @output_fd as their stdout.
+ *
  * *@cgroup is the cgroup for the hook, or NULL. It becomes NULL if the hook's process is already there.
  *
  * Returns 0 or a negative errno. -EBUSY: processes of the last promote still run.
  */
-int supervise_fork(const char *record, int report_fd, const char **cgroup);
+int supervise_fork(const char *record, int report_fd, int output_fd, const char **cgroup);

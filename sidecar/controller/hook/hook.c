@@ -361,7 +361,8 @@ static int start_part(struct hook_run *run)
                                     .urgent = kinds[run->kind].urgent,
                                     .scan_env_tags = run->scan_env_tags,
                                     .page_fd = run->page_fd,
-                                    .epoch = run->epoch};
+                                    .epoch = run->epoch,
+                                    .parked = run->next_part + 1 == run->part_count ? run->parked : NULL};
 
     run->current_part = run->next_part++;
     tree_record_path(run->run_dir, run->current_part, record);
@@ -380,6 +381,7 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
 {
     *run = (struct hook_run){.kind = s->kind,
                              .page_fd = s->page_fd,
+                             .parked = s->parked,
                              .scan_env_tags =
                                  s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
                              .epoch = f->epoch,

@@ -83,6 +83,7 @@ struct hook_spec {
     const char *cgroup; /* the hook runs in this cgroup; NULL: none */
     /* promote: the guardian's page, where the launcher checks that this epoch may still start. Else -1. */
     int page_fd;
+    struct parked *parked; /* promote: its command takes the place of the last part. May be NULL */
     uint64_t budget_ns;
 };
 
@@ -95,6 +96,7 @@ struct hook_run {
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;
     int page_fd;
+    struct parked *parked;
     bool scan_env_tags; /* the launcher is to set GALERA_LEASE_MARKED */
     uint64_t epoch, deadline_ns;
     uint64_t part_deadline_ns;          /* fence, notify: the end of this part's share of the budget */

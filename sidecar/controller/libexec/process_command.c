@@ -88,27 +88,19 @@ void process_hook_exec(const struct command *c, const char *line, const char *us
     _exit(CHILD_EXIT_EXEC);
 }
 
-struct start {
-    const struct command *command;
-    const char *line, *user;
-    int log_fd;
-};
-
 /*
  * The recycler is a new run of this program, so that it has the command's tags. It gets the line in a
  * variable, so that a pkill -f for the command spares it.
  */
-[[noreturn]] static void exec_command(void *userdata)
+[[noreturn]] static void exec_command(const struct command *c, const char *line, const char *user, int log_fd)
 {
-    const struct start *s = userdata;
-
-    if (dup2(s->log_fd, STDOUT_FILENO) < 0 || dup2(s->log_fd, STDERR_FILENO) < 0 ||
+    if (dup2(log_fd, STDOUT_FILENO) < 0 || dup2(log_fd, STDERR_FILENO) < 0 ||
         !freopen("/dev/null", "r", stdin) || setenv("GALERA_LEASE_CONTROLLER", "1", 1) < 0)
         _exit(CHILD_EXIT_SETUP);
     if (!getenv("GALERA_LEASE_RECYCLES"))
-        process_hook_exec(s->command, s->line, s->user);
-    if (setenv(PROCESS_HOOK_LINE_VARIABLE, s->line, 1) == 0 &&
-        setenv(script_options[SCRIPT_RUN_AS].variable, s->user, 1) == 0)
+        process_hook_exec(c, line, user);
+    if (setenv(PROCESS_HOOK_LINE_VARIABLE, line, 1) == 0 &&
+        setenv(script_options[SCRIPT_RUN_AS].variable, user, 1) == 0)
         execl("/proc/self/exe", PROCESS_PROGRAM, "recycle", (char *)NULL);
     perror("galera-lease-process: cannot run itself");
     _exit(CHILD_EXIT_EXEC);
@@ -129,24 +121,19 @@ static int open_log(const struct command *c, const char *log)
 int process_hook_promote(const struct command *c, const char *line, const char *log, const char *user)
 {
     _cleanup_(closep) int log_fd = open_log(c, log);
-
-    if (log_fd >= 0)
-        return process_hook_start(c, log, exec_command, &(struct start){c, line, user, log_fd});
-    printf("LOG: %s cannot be written\n", log);
-    return EXIT_FAILURE;
-}
-
-int process_hook_start(const struct command *c, const char *log, void (*run)(void *userdata), void *userdata)
-{
     int part = tree_find_part(c->run_dir, getpid()); /* -1 in a run by hand */
 
+    if (log_fd < 0) {
+        printf("LOG: %s cannot be written\n", log);
+        return EXIT_FAILURE;
+    }
     if (!may_start(c, part >= 0))
         return EXIT_FAILURE;
     pid_t pid = fork();
 
     if (pid == 0) {
         setsid();
-        run(userdata);
+        exec_command(c, line, user, log_fd);
     }
     if (pid < 0) {
         printf("cannot fork: %s. Nothing is started. Check the limit on processes\n", strerror(errno));

@@ -6,13 +6,6 @@
 /* Starts the shell command @line, with its output appended to @log. Returns the hook's exit code. */
 int process_hook_promote(const struct command *command, const char *line, const char *log, const char *user);
 
-/* The same for the command of `galera-lease run -- COMMAND`. */
-int process_hook_once(const struct command *command);
-
-/* For those two: forks and records the main process, which calls @run. That must not return. */
-int process_hook_start(const struct command *command, const char *log, void (*run)(void *userdata),
-                       void *userdata);
-
 #define PROCESS_HOOK_LINE_VARIABLE "GALERA_LEASE_LINE"
 
 /* Runs the shell command @line as @user, in this process. */

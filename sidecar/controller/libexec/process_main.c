@@ -3,7 +3,6 @@
  *
  *     galera-lease-process promote COMMAND LOG
  *     galera-lease-process demote | fence | check
- *     galera-lease-process promote                    (for hooks/once)
  *     galera-lease-process scripts                    (for hooks/scripts)
  *     galera-lease-process recycle                    (for its own promote)
  *
@@ -118,8 +117,6 @@ int main(int argc, char *argv[])
         c.scan_rogue = false; /* the launcher has just searched, and has found none */
     if (strcmp(hook, "promote") == 0 && argc == 4)
         return process_hook_promote(&c, argv[2], argv[3], scripts.run_as);
-    if (strcmp(hook, "promote") == 0 && argc == 2)
-        return process_hook_once(&c);
     if (strcmp(hook, "recycle") == 0)
         return process_hook_recycle(&c, getenv_or_empty(PROCESS_HOOK_LINE_VARIABLE), scripts.run_as);
     if (strcmp(hook, "check") == 0)

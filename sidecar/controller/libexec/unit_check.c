@@ -103,6 +103,21 @@ static bool any_unit_runs(const struct unit_hook *h)
     return false;
 }
 
+/* An urgent stop does not wait for systemd. Behind the closed gate, such a timer or socket starts nothing. */
+static void stop_leftovers(struct unit_hook *h)
+{
+    const char *closed = FSIO_PATH(h->run_dir, RUN_CLOSED_GATE);
+
+    if (!fsio_exists(closed) || unit_probe(h->run_dir) != CONTROLLER_STOPPED)
+        return;
+    if (any_unit_runs(h)) {
+        unit_hook_stop_units(h);
+        unit_hook_refresh(h);
+    }
+    if (!any_unit_runs(h))
+        unlink(closed);
+}
+
 /*
  * If no unit runs, closes the gate, because the probe says "stopped" only behind a closed gate. That cannot
  * break a start: a sidecar never runs a check during its promote.
@@ -128,6 +143,8 @@ int unit_hook_check(struct unit_hook *h)
     h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
     if (unit_hook_refresh(h) < 0)
         return report_probe(h, unit_hook_record_matches(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
+    if (strcmp(h->role, "follower") == 0 && !is_read_only_check(h))
+        stop_leftovers(h);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
         return 0;
     /*

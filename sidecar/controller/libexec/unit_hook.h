@@ -12,7 +12,7 @@ struct unit_hook {
     struct unit_set set;
     struct health health;
     uint64_t cancelled_starts; /* promote: one bit for each unit whose start job was replaced */
-    struct timer_runs timers;  /* demote and fence */
+    struct timer_runs timers;
 };
 
 int unit_hook_promote(struct unit_hook *hook);
@@ -36,7 +36,7 @@ int unit_hook_report_unknown(const struct unit_hook *hook);
 void unit_hook_stop_units(struct unit_hook *hook);
 
 /* Before a start: decides which past times of the timers run. 0, or a negative errno and manager.error. */
-int unit_hook_stamp_timers(struct unit_hook *hook);
+int unit_hook_plan_timers(struct unit_hook *hook);
 
 /*
  * In a stop, each after a refresh: the first once no further job can start, and the second once the gate is

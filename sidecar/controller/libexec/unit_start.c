@@ -9,6 +9,7 @@
 #include "controller/systemd/package_stop.h"
 #include "controller/systemd/startable.h"
 #include "controller/systemd/stop_request.h"
+#include "controller/systemd/timer_keeper.h"
 #include "controller/unit.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -64,6 +65,8 @@ static int write_files_and_open_gate(struct unit_hook *h)
 
     if (r == 0)
         r = unit_gate_open(h->run_dir, h->epoch);
+    if (r == 0)
+        r = timer_keeper_prepare(h->run_dir, h->epoch, &h->timers);
     return r < 0 ? manager_set_error(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r))
                  : 0;
 }
@@ -195,7 +198,7 @@ int unit_hook_promote(struct unit_hook *h)
     if (r == 0)
         r = reset_units(h);
     if (r == 0)
-        r = unit_hook_stamp_timers(h);
+        r = unit_hook_plan_timers(h);
     if (r == 0)
         r = write_files_and_open_gate(h);
     if (r == 0)

@@ -12,40 +12,27 @@
     UNIT_SET_FOREACH (u, &(h)->set)                                                                          \
         if (unit_name_has_type((u)->id, "timer"))
 
-/* Without an order, all past times are skipped. */
-static void plan_start(const struct unit_info *timer, const struct timer_run *order, struct timer_run *ret)
+/* systemd ignores a stamp in the future. */
+int unit_hook_plan_timers(struct unit_hook *h)
 {
-    uint64_t now_ms = clocks_wall_ms();
-
-    *ret = order ? *order : (struct timer_run){.covered_ms = now_ms};
-    snprintf(ret->name, sizeof ret->name, "%s", timer->id);
-    snprintf(ret->job, sizeof ret->job, "%s", timer->triggers);
-    ret->persistent = timer_is_persistent(timer);
-    if (ret->is_estimate) /* systemd may have put off a run that was due by then */
-        ret->covered_ms =
-            sub_u64(ret->covered_ms, timer->accuracy_us / 1000 + timer->randomized_delay_us / 1000);
-    if (timer->timers_calendar[0])
-        timer_gap_close(ret, now_ms, timer_gap_ask_systemd, timer->timers_calendar);
-}
-
-int unit_hook_stamp_timers(struct unit_hook *h)
-{
-    static struct timer_runs orders, starts;
+    static struct timer_runs orders;
 
     timer_runs_load(h->run_dir, RUN_TIMERS_ORDER, h->epoch, &orders);
     TIMER_UNITS_FOREACH (u, h) {
-        struct timer_run *start = &starts.list[starts.count++];
+        struct timer_run *start = &h->timers.list[h->timers.count++];
 
-        plan_start(u, timer_runs_find(&orders, u->id), start);
-        int r = u->persistent ? drop_in_stamp_timer(u, start->covered_ms) : 0;
+        timer_gap_plan_start(u, timer_runs_find(&orders, u->id), start);
+        start->plan.began_ms = start->plan.refused_ms = clocks_wall_ms();
+        start->plan.trigger_ms = min_u64(start->covered_ms, start->plan.began_ms);
+        int r = u->persistent ? drop_in_stamp_timer(u, start->plan.trigger_ms) : 0;
 
         if (r < 0)
             return manager_set_error(&h->manager, r, TIMER_STAMP_DIRECTORY " cannot be written: %s",
                                      strerror(-r));
     }
     /* If this fails, this epoch leaves no record, and the next leader reports its runs as unknown. */
-    if (starts.count > 0)
-        timer_runs_save(h->run_dir, RUN_TIMERS_START, h->epoch, &starts);
+    if (h->timers.count > 0)
+        timer_runs_save(h->run_dir, RUN_TIMERS_START, h->epoch, &h->timers);
     return 0;
 }
 
@@ -67,23 +54,21 @@ void unit_hook_note_triggers(struct unit_hook *h, bool may_read_disk)
 }
 
 /*
- * A later trigger has started no job, so its time is still open. But we do not rely on that: a job that did
- * start covers all times before it. The first hook of a stop knows most, so a later one leaves its file
- * alone.
+ * A later trigger has started no job, so its time is still open. The first hook of a stop knows most, so a
+ * later one leaves its file alone.
  */
 void unit_hook_record_runs(struct unit_hook *h)
 {
     static struct timer_runs recorded;
 
-    TIMER_RUNS_FOREACH(run, &h->timers)
-    {
+    TIMER_RUNS_FOREACH (run, &h->timers) {
         const struct unit_info *timer = unit_set_find(&h->set, run->name);
         uint64_t trigger_ms = run->covered_ms;
 
         if (!timer)
             return;
         timer_run_observe(&h->set, timer, run);
-        run->covered_ms = max_u64(trigger_ms, run->started_ms);
+        run->covered_ms = trigger_ms;
         run->skipped = !run->running && run->ended_ms < trigger_ms;
     }
     if (h->timers.count > 0 && !timer_runs_load(h->run_dir, RUN_TIMERS_STOP, h->epoch, &recorded))

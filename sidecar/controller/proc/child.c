@@ -121,6 +121,9 @@ static pid_t start_launcher(const struct child_request *request, const struct pi
         }
     argv[n++] = (char *)"--";
     argv[n] = (char *)request->path;
+    if (request->parked)
+        return parked_send_order(request->parked, argv, request->envp,
+                                 (int[]){ends->out, request->page_fd, ends->report});
     return fork_launcher(request, ends, argv);
 }
 

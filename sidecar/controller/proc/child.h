@@ -16,6 +16,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "controller/proc/parked.h"
+
 /* Exit codes of the launcher itself. */
 #define CHILD_EXIT_FORBIDDEN 125 /* the guardian's page no longer allows this epoch to start */
 #define CHILD_EXIT_SETUP     126
@@ -42,6 +44,7 @@ struct child_request {
     bool scan_env_tags; /* sets GALERA_LEASE_MARKED: see controller/hook/hook.h */
     int page_fd;        /* the guardian's page (controller/guardian/page.h); -1: none */
     uint64_t epoch;     /* with page_fd: the launcher goes on only if this epoch may still start */
+    struct parked *parked; /* this launcher gets the request, and starts its own command; NULL: a new one */
 };
 
 struct child {

@@ -4,10 +4,36 @@
 #include <string.h>
 #include <systemd/sd-bus.h>
 
+#include "util/cleanup.h"
+
 #define DBUS    "org.freedesktop.DBus"
 #define SERVICE "org.freedesktop.systemd1"
 #define OBJECT  "/org/freedesktop/systemd1"
 #define MANAGER SERVICE ".Manager"
+
+static void take_properties(struct job_watch *w, sd_bus_message *message)
+{
+    _cleanup_(unit_info_deinit) struct unit_info u = {};
+    _cleanup_(freep) char *name = NULL;
+    const char *interface;
+
+    if (sd_bus_message_read(message, "s", &interface) <= 0 || unit_info_decode(message, &u) < 0 ||
+        sd_bus_path_decode(sd_bus_message_get_path(message), OBJECT "/unit", &name) <= 0)
+        return;
+    if (strcmp(interface, SERVICE ".Service") == 0) {
+        const struct unit_info last = w->service;
+
+        w->service = u;
+        u = last;
+    } else if (w->service.text_storage && unit_info_inactive(&u) && u.inactive_exit_us != 0) {
+        u.id = name;
+        u.result = w->service.result;
+        u.exec_main_code = w->service.exec_main_code;
+        u.exec_main_status = w->service.exec_main_status;
+        u.exec_main_exit_us = w->service.exec_main_exit_us;
+        w->on_run_ended(w->userdata, &u);
+    }
+}
 
 static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *error)
 {
@@ -15,6 +41,8 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *err
     const char *name;
 
     (void)error;
+    if (w->on_run_ended && sd_bus_message_is_signal(message, DBUS ".Properties", "PropertiesChanged") > 0)
+        take_properties(w, message);
     if (sd_bus_message_is_signal(message, MANAGER, "JobNew") <= 0 ||
         sd_bus_message_read(message, "uos", NULL, NULL, &name) < 0)
         return 0;
@@ -47,6 +75,16 @@ static int watch_one_unit(struct job_watch *w, const struct unit_info *u)
                                             "s", u->id);
 }
 
+static int watch_runs(struct job_watch *w, const struct unit_info *job)
+{
+    _cleanup_(freep) char *path = NULL;
+    int r = sd_bus_path_encode(OBJECT "/unit", job->id, &path);
+
+    return r < 0 ? r
+                 : sd_bus_match_signal_async(w->bus, NULL, SERVICE, path, DBUS ".Properties",
+                                             "PropertiesChanged", NULL, NULL, NULL);
+}
+
 void job_watch_open(struct job_watch *w, const struct unit_set *set)
 {
     if (w->bus || sd_bus_open_system(&w->bus) < 0)
@@ -59,12 +97,16 @@ void job_watch_open(struct job_watch *w, const struct unit_set *set)
     UNIT_SET_FOREACH (u, set)
         if (r >= 0 && unit_set_role(set, u) != UNIT_JOB)
             r = watch_one_unit(w, u);
+        else if (r >= 0 && w->on_run_ended && unit_name_has_type(u->id, "service") &&
+                 unit_set_trigger_of(set, u, "timer"))
+            r = watch_runs(w, u);
     if (r < 0)
         job_watch_close(w);
 }
 
 void job_watch_close(struct job_watch *w)
 {
+    unit_info_deinit(&w->service);
     w->bus = sd_bus_close_unref(w->bus); /* without a flush, which has no time limit */
 }
 

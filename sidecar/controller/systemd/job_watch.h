@@ -1,11 +1,12 @@
 #pragma once
 /*
  * Hears of new jobs of the units, and keeps the units loaded. systemd unloads a disabled unit as soon as
- * it has stopped, and forgets how it stopped.
+ * it has stopped, and forgets how it stopped. It also hears the result of each run of a timer's job, which
+ * the next run may replace at once.
  *
  * This connects to the D-Bus daemon, not to systemd's private socket. So if the sidecar is frozen, its unread
- * signals pile up in that daemon, and not in systemd. No function waits, and nothing but stop_request.h
- * depends on the daemon.
+ * signals pile up in that daemon, and not in systemd. No function waits, and only those results and
+ * stop_request.h depend on the daemon.
  */
 #include <poll.h>
 
@@ -16,6 +17,10 @@ struct job_watch {
     sd_bus *bus;
     const struct unit_set *set;
     uint64_t had_job; /* one bit for each unit; the caller clears them */
+    /* May be NULL. @job has only its id, state, times and result. */
+    void (*on_run_ended)(void *userdata, const struct unit_info *job);
+    void *userdata;
+    struct unit_info service; /* from the last signal about a service, which precedes that about its unit */
 };
 
 /* Does nothing if it is open, or if there is no D-Bus. @set must keep its address and its order. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "controller/systemd/drop_in.h"
+#include "controller/systemd/timer_run.h"
 #include "util/heap.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -219,9 +220,24 @@ static void check_conflicts(const struct unit_check *m)
     }
 }
 
-static bool timer_repeats(const struct unit_info *timer)
+/* Each host would give one time of the calendar another offset, so that time could run twice. */
+static void check_timer(const struct unit_check *m)
 {
-    return timer->timers_calendar[0] || strstr(timer->timers_monotonic, "OnUnit");
+    if (m->unit->randomized_offset_us != 0 && m->unit->timers_calendar[0])
+        add_problem(
+            m, m->shape->unit_arguments ? SHAPE_REFUSED : SHAPE_ADVICE,
+            "has RandomizedOffsetSec=, which differs on each host, so a move can repeat or skip a run\n"
+            "put the offset into OnCalendar=, or use RandomizedDelaySec=");
+}
+
+static void check_cron(const struct unit_check *m)
+{
+    if (m->shape->unit_arguments && wordlist_has("cron.service crond.service cronie.service", m->unit->id))
+        add_problem(
+            m, SHAPE_ADVICE,
+            "will run only on the leader, so the other hosts run none of their own cron jobs, such as "
+            "those in /etc/cron.daily\n"
+            "to run one line once, leave cron alone and see --once-per in galera-lease(1)");
 }
 
 static void check_job(const struct unit_check *m)
@@ -235,7 +251,7 @@ static void check_job(const struct unit_check *m)
     UNIT_SET_FOREACH (other, set)
         started = started || wordlist_has(other->wants, u->id) || wordlist_has(other->requires_, u->id);
     if (timer && strcmp(u->type, "oneshot") != 0 &&
-        (strcmp(u->restart, "always") == 0 || !timer_repeats(timer)))
+        (strcmp(u->restart, "always") == 0 || !(timer->timers_calendar[0] || timer_repeats(timer))))
         add_problem(m, SHAPE_RISK,
                     "looks like a daemon that a timer only delays, and its death would not be seen\n"
                     "name the service, and leave out %s %s",
@@ -400,6 +416,8 @@ static void check_one_unit(const struct unit_check *m)
         return;
     check_related_units(m);
     check_conflicts(m);
+    check_timer(m);
+    check_cron(m);
     if (m->role == UNIT_JOB)
         check_job(m);
     if (unit_name_has_type(m->unit->id, "service")) {

@@ -103,6 +103,13 @@ static const struct property number_properties[] = {
     {"LastTriggerUSec", FIELD(last_trigger_timestamp)},
     {"AccuracyUSec", FIELD(accuracy_us)},
     {"RandomizedDelayUSec", FIELD(randomized_delay_us)},
+    {"RandomizedOffsetUSec", FIELD(randomized_offset_us)},
+    {"DeferReactivation", FIELD(defer_reactivation)},
+    {"WakeSystem", FIELD(wake_system)},
+    {"NextElapseUSecRealtime", FIELD(next_realtime_timestamp)},
+    {"NextElapseUSecMonotonic", FIELD(next_monotonic_us)},
+    {"InactiveExitTimestampMonotonic", FIELD(inactive_exit_us)},
+    {"InactiveEnterTimestampMonotonic", FIELD(inactive_enter_us)},
     {"NRestarts", FIELD(n_restarts)},
     {"RuntimeMaxUSec", FIELD(runtime_max_us)},
     {"TimeoutStopUSec", FIELD(timeout_stop_us)},
@@ -212,6 +219,39 @@ static int read_commands(sd_bus_message *m, const struct property *p, FILE *out,
     return r;
 }
 
+static void keep_least(uint64_t *least, uint64_t value)
+{
+    if (value != 0 && (*least == 0 || value < *least))
+        *least = value;
+}
+
+/* Writes a line for each setting of a timer to @out: its name, and the expression of a calendar. */
+static int read_schedule(sd_bus_message *m, bool is_calendar, FILE *out, struct unit_info *u)
+{
+    const char *name, *spec, *separator = "";
+    uint64_t length_us, next_us;
+    int r = sd_bus_message_enter_container(m, 'v', is_calendar ? "a(sst)" : "a(stt)");
+
+    if (r >= 0)
+        r = sd_bus_message_enter_container(m, 'a', is_calendar ? "(sst)" : "(stt)");
+    while (r >= 0 && is_calendar && (r = sd_bus_message_read(m, "(sst)", &name, &spec, &next_us)) > 0) {
+        fprintf(out, "%s%s %s", separator, name, spec);
+        separator = "\n";
+        keep_least(&u->calendar_timestamp, next_us);
+    }
+    while (r >= 0 && !is_calendar && (r = sd_bus_message_read(m, "(stt)", &name, &length_us, &next_us)) > 0) {
+        fprintf(out, "%s%s", separator, name);
+        separator = "\n";
+        if (starts_with(name, "OnUnit"))
+            keep_least(starts_with(name, "OnUnitActive") ? &u->on_unit_active_us : &u->on_unit_inactive_us,
+                       length_us);
+    }
+    putc('\0', out);
+    for (int depth = 2; r >= 0 && depth > 0; depth--)
+        r = sd_bus_message_exit_container(m);
+    return r;
+}
+
 static bool is_program_property(const struct property *p)
 {
     return p->offset == FIELD(condition_program) || p->offset == FIELD(pre_program) ||
@@ -249,6 +289,8 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
     for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
         if (strcmp(name, text_properties[i].name) == 0) {
             offsets[i] = ftell(out);
+            if (starts_with(name, "Timers"))
+                return read_schedule(m, text_properties[i].offset == FIELD(timers_calendar), out, u);
             return is_program_property(&text_properties[i]) ? read_commands(m, &text_properties[i], out, u)
                                                             : read_flattened(m, out, &number);
         }
@@ -262,7 +304,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
                                                         : sd_bus_message_skip(m, "v");
 }
 
-static int read_properties(sd_bus_message *m, struct unit_info *u)
+int unit_info_decode(sd_bus_message *m, struct unit_info *u)
 {
     long offsets[ARRAY_SIZE(text_properties)] = {};
     size_t size;
@@ -295,7 +337,7 @@ static int read_once(struct manager *m, const char *name, struct unit_info *ret)
 
     if (r < 0)
         return r;
-    r = read_properties(reply, &fresh);
+    r = unit_info_decode(reply, &fresh);
     if (r < 0) {
         unit_info_deinit(&fresh);
         return manager_set_error(m, r, "its answer cannot be read: %s", strerror(-r));

@@ -34,7 +34,13 @@ struct unit_info {
     uint64_t condition_result, condition_timestamp, active_exit_timestamp;
     uint64_t active_exit_us, exec_main_start_us, exec_main_exit_us; /* CLOCK_MONOTONIC; 0: never */
     uint64_t inactive_exit_timestamp, inactive_enter_timestamp, last_trigger_timestamp; /* wall time in us */
-    uint64_t accuracy_us, randomized_delay_us, n_restarts;
+    uint64_t inactive_exit_us, inactive_enter_us;                                       /* CLOCK_MONOTONIC */
+    uint64_t accuracy_us, randomized_delay_us, randomized_offset_us, defer_reactivation, wake_system;
+    uint64_t next_realtime_timestamp, next_monotonic_us; /* with the random delay; 0 or UINT64_MAX: none */
+    uint64_t
+        calendar_timestamp; /* the next time of OnCalendar=, without it; or the last of one that has ended */
+    uint64_t on_unit_active_us, on_unit_inactive_us; /* the shortest of each; 0: none */
+    uint64_t n_restarts;
     uint64_t runtime_max_us, timeout_stop_us, remain_after_elapse, dynamic_user;
     char job_type[MANAGER_STATE_SIZE]; /* empty: no job */
     char failed_command[128]; /* of the last start: "exit status 1 of ExecStartPre=/bin/a"; or empty */
@@ -49,6 +55,9 @@ void unit_info_init(struct unit_info *unit, const char *id);
 /* Replaces @unit, which must be zero or filled in. 0, or a negative errno and @unit is unchanged. */
 int unit_info_read(struct manager *manager, const char *name, struct unit_info *unit);
 void unit_info_deinit(struct unit_info *unit);
+
+/* Fills the zeroed @unit from the a{sv} at which @message stands. Needs unit_info_deinit() in any case. */
+int unit_info_decode(sd_bus_message *message, struct unit_info *unit);
 
 bool unit_info_loaded(const struct unit_info *unit);
 bool unit_info_active(const struct unit_info *unit);     /* also while it reloads */

@@ -31,6 +31,7 @@ struct watch {
     struct manager manager;
     struct unit_set set;
     struct job_watch jobs;
+    struct timer_keeper keeper;
     bool stopping;
     struct health *health;
     bool read_ok;                 /* set and health are from the last attempt to read them */
@@ -43,6 +44,7 @@ static void watch_deinit(struct watch *w)
 {
     closep(&w->sessions_fd);
     job_watch_close(&w->jobs);
+    timer_keeper_close(&w->keeper);
     manager_close(&w->manager);
     unit_set_deinit(&w->set);
 }
@@ -117,23 +119,25 @@ static void forget_ended_jobs(struct watch *w)
 }
 
 /* Behind a closed gate a trigger starts no job. The hook that stops the units records the last runs then. */
-static void report_timers(const struct watch *w)
+static void keep_timers(struct watch *w)
 {
-    struct timer_run run;
+    if (w->spec->timers && unit_gate_is_open(w->run_dir))
+        timer_keeper_step(&w->keeper, &w->manager, &w->set);
+}
 
-    UNIT_SET_FOREACH (u, &w->set) {
-        if (!w->spec->on_timer || !unit_name_has_type(u->id, "timer") || !unit_gate_is_open(w->run_dir))
-            continue;
-        timer_run_observe(&w->set, u, &run);
-        run.persistent = timer_is_persistent(u);
-        w->spec->on_timer(w->spec, &run);
-    }
+static void on_run_ended(void *userdata, const struct unit_info *job)
+{
+    struct watch *w = userdata;
+
+    if (unit_gate_is_open(w->run_dir))
+        timer_keeper_take_result(&w->keeper, job);
 }
 
 static bool detect_death(struct watch *w)
 {
     bool stale = !w->read_ok || ++w->idle_ticks % REFRESH_TICKS == 0 || w->jobs.had_job != 0;
 
+    stale = timer_keeper_is_due(&w->keeper) || stale;
     if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
         w->health->stopped_cleanly = false;
         w->health->dead_units = 0;
@@ -148,7 +152,7 @@ static bool detect_death(struct watch *w)
     w->read_ok = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
     if (!w->read_ok)
         return detect_death_without_systemd(w);
-    report_timers(w);
+    keep_timers(w);
     if (w->health->state != HEALTH_RUNNING)
         return true;
     job_watch_open(&w->jobs, &w->set);
@@ -215,17 +219,18 @@ static enum watch_result explain_death(struct watch *w)
 
 static void await_event(const struct watch *w)
 {
-    struct pollfd fds[UNIT_SET_MAX + 3] = {{.fd = w->cancel_fd, .events = POLLIN},
+    struct pollfd fds[UNIT_SET_MAX + 4] = {{.fd = w->cancel_fd, .events = POLLIN},
                                            {.fd = w->sessions_fd, .events = POLLIN},
+                                           {.fd = reload_watch_fd(&w->keeper.reloads), .events = POLLIN},
                                            job_watch_pollfd(&w->jobs)};
-    nfds_t count = 3;
+    nfds_t count = 4;
 
     for (size_t i = 0; i < w->health->count; i++)
         if (pidref_alive(w->health->entries[i].main))
             fds[count++] = (struct pollfd){.fd = pidref_open_pid(pidref_pid(w->health->entries[i].main)),
                                            .events = POLLIN};
-    poll(fds, count, TICK_MS);
-    while (count > 3)
+    poll(fds, count, timer_keeper_sleep_ms(&w->keeper, TICK_MS));
+    while (count > 4)
         closep(&fds[--count].fd);
 }
 
@@ -254,8 +259,10 @@ enum watch_result watch_units(const struct watch_spec *spec, struct health *ret)
                                               .run_dir = spec->run_dir,
                                               .cancel_fd = spec->cancel_fd,
                                               .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
+                                              .keeper.spec = spec->timers,
                                               .health = ret};
 
+    w.jobs = (struct job_watch){.on_run_ended = on_run_ended, .userdata = &w};
     ret->count = 0;
     while (!await_cancel(w.cancel_fd, 0)) {
         bool was_stopping = w.stopping;

@@ -7,7 +7,7 @@
  */
 #include "controller/systemd/health.h"
 #include "controller/systemd/job_watch.h"
-#include "controller/systemd/timer_run.h"
+#include "controller/systemd/timer_keeper.h"
 
 enum watch_result {
     WATCH_CANCELLED,
@@ -29,8 +29,7 @@ struct watch_spec {
      * an attempt to start them. The caller may only pass it to job_watch_close().
      */
     struct job_watch *ret_references;
-    /* Called for each timer whenever its last run may have changed. May be NULL. */
-    void (*on_timer)(const struct watch_spec *spec, const struct timer_run *run);
+    const struct timer_keeper_spec *timers; /* may be NULL */
     void *userdata;
 };
 

@@ -8,6 +8,8 @@
 #include "controller/proc/user.h"
 #include "controller/unit.h"
 #include "daemon/address/floating_ips.h"
+#include "daemon/command/key.h"
+#include "daemon/command/once.h"
 #include "daemon/controller/controller_watch.h"
 #include "daemon/controller/crash_cleanup.h"
 #include "daemon/controller/escapes.h"
@@ -279,6 +281,7 @@ static void run_hook_command(struct hooks *h, const struct lease_command *c)
     char error[HOOK_LINE_MAX];
 
     spec.page_fd = promote ? guardian_page_fd(h->uses.guardian) : -1;
+    spec.parked = promote && h->ctx->job ? &h->ctx->job->launcher : NULL;
     spec.extra = check ? NULL : extra_hooks(h);
     facts.address = promote ? own_address_for_promote(h->uses.own_address) : NULL;
     facts.role = lease_role_name(h->ctx->lease->role);
@@ -295,6 +298,8 @@ static void run_hook_command(struct hooks *h, const struct lease_command *c)
                  (unsigned long long)(c->hook.budget_ns / LEASE_NS_PER_MS));
     if (promote)
         prepare_promote(h);
+    if (spec.parked)
+        h->ctx->job->outcome->is_launched = true;
     int r = hook_start(&h->run, &spec, &facts, on_hook_line, h);
 
     if (r < 0) {
@@ -322,10 +327,13 @@ static void run_hook_command(struct hooks *h, const struct lease_command *c)
  * May we try a quick check before the check hook? Yes if the role tells what to expect: the leader's
  * controller runs, a demote has stopped it, or a follower has none. If the quick check confirms that, the
  * hook does not run. A follower still runs it sometimes, because a member that cannot run the hook must not
- * lead.
+ * lead. A command that has left nothing needs no demote hook, either (R38.7).
  */
 static bool choose_quick_check(struct hooks *h, const struct lease_command *c)
 {
+    if (once_needs_no_stop(h->uses.once) && !extra_hooks(h) &&
+        (h->ctx->lease->role == LEASE_BOOT || h->ctx->lease->role == LEASE_DEMOTING))
+        return true;
     if (c->hook.hook != LEASE_HOOK_CHECK || !h->check_works)
         return false;
     if (h->ctx->lease->role == LEASE_FOLLOWER)
@@ -345,7 +353,8 @@ static void run_deferred_command(struct hooks *h)
 
 static bool start_awaits_database(const struct hooks *h)
 {
-    return requests_delay_start(h->uses.requests) || timers_delay_start(h->uses.timers);
+    return requests_delay_start(h->uses.requests) || timers_delay_start(h->uses.timers) ||
+           key_delays_start(h->uses.key);
 }
 
 void hooks_continue(struct hooks *h)
@@ -384,8 +393,8 @@ void hooks_start(struct hooks *h, const struct lease_command *c)
     if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == h->ctx->lease->reason)
         stops_begin_demote(h->uses.stops);
     if (choose_quick_check(h, c)) {
-        bool scan_rogue =
-            command_rogue_possible(lease_role_name(h->ctx->lease->role), lease_reason_name(c->hook.reason));
+        bool scan_rogue = !h->ctx->is_unlisted && command_rogue_possible(lease_role_name(h->ctx->lease->role),
+                                                                         lease_reason_name(c->hook.reason));
         enum hook_outcome expected = h->ctx->lease->role == LEASE_LEADER ? HOOK_OK : HOOK_STOPPED;
 
         h->quick_check_running = quick_check_start(&h->quick_check, c->hook.id, expected, scan_rogue);
@@ -413,7 +422,7 @@ static void on_quick_check(void *userdata, uint32_t id, enum hook_outcome outcom
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_any_left(h->uses.controller))) {
         h->bad_check_code = 0;
         escapes_end_hook(h->uses.escapes, h->kind, outcome);
-        queue_result(h, id, outcome);
+        queue_result(h, id, h->kind == LEASE_HOOK_DEMOTE ? HOOK_OK : outcome);
         return;
     }
     run_deferred_command(h);

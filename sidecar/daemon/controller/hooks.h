@@ -21,6 +21,8 @@ struct hooks {
         struct escapes *escapes;
         struct floating_ips *floating_ips;
         const struct guardian_link *guardian;
+        const struct key *key;
+        const struct once *once;
         struct own_address *own_address;
         const struct requests *requests;
         struct starts *starts;
@@ -57,7 +59,7 @@ void hooks_start(struct hooks *hooks, const struct lease_command *command);
 void hooks_kill(struct hooks *hooks, uint32_t id);
 /*
  * Continues a start or a stop that waits for the floating IPs, or a start that waits for a read of the
- * requests (R12.2) or of the timers (R37.2).
+ * requests (R12.2), of the timers (R37.2) or of its key (R38.6).
  */
 void hooks_continue(struct hooks *hooks);
 

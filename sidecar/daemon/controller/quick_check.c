@@ -1,14 +1,18 @@
 #include "daemon/controller/quick_check.h"
 
+#include <poll.h>
+
 #include "controller/command.h"
 #include "controller/controller.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
 #include "controller/unit.h"
+#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/run_dir.h"
 
-#define STACK_SIZE ((size_t)256 * 1024)
+#define STACK_SIZE  ((size_t)256 * 1024)
+#define TREE_END_MS 20
 
 struct check_task {
     uint32_t id;
@@ -28,6 +32,15 @@ static bool pid_file_agrees(const struct check_task *q)
     if (q->outcome == HOOK_OK)
         return f.owner == PID_TRACKED;
     return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, RUN_COPY_RECORD));
+}
+
+/* The runner of a command that has ended has just been told to end, too. */
+static void await_end_of_tree(const struct command *c)
+{
+    _cleanup_(closep) int outer = pidref_open(command_read_start(c->run_dir).tree.outer);
+
+    if (outer >= 0)
+        poll(&(struct pollfd){.fd = outer, .events = POLLIN}, 1, TREE_END_MS);
 }
 
 static bool is_as_expected(const struct check_task *q)
@@ -56,6 +69,8 @@ static void run_check(struct work *, void *task)
 {
     struct check_task *t = task;
 
+    if (t->driver == DRIVER_ONCE && t->outcome == HOOK_STOPPED)
+        await_end_of_tree(&t->command);
     if (!is_as_expected(t))
         t->outcome = HOOK_NOT_RUN;
 }

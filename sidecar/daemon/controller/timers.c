@@ -3,7 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "daemon/controller/job_results.h"
 #include "daemon/history.h"
+#include "daemon/status/condition.h"
+#include "daemon/web/notifications.h"
 #include "database/link/answer.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -44,17 +47,10 @@ static void report(struct timers *all, const struct timer *t, const char *what, 
                 "journalctl -u with the job's name, on each host, shows what has run",
                 "lease=%s timer=%s why=%s", all->ctx->config->name, t->row.name, LOG_QUOTE(text));
     history_add(all->uses.history, &event);
-    if (!event.alarm || all->notice_count == TIMERS_NOTICES_MAX)
+    if (!event.alarm)
         return;
-    struct notice_to_send *notice = &all->notices[all->notice_count++];
-
-    notice->event = event;
-    notice->event.reason = strcpy(notice->reason, reason);
-}
-
-const struct statement_event *timers_take_alarm(struct timers *all)
-{
-    return all->notice_count > 0 ? &all->notices[--all->notice_count].event : NULL;
+    counters_count_job_alarm(&all->ctx->counters, what);
+    notifications_queue_alarm(all->uses.notifications, &event);
 }
 
 static void report_span(struct timers *all, const struct timer *t, const char *what, struct timer_span span,
@@ -117,6 +113,7 @@ static void send_rows(struct timers *all)
 static void store(struct timers *all, struct timer *t)
 {
     t->row.epoch = all->claim.epoch;
+    t->row.noted_ms = clocks_wall_ms();
     t->unsent = true;
     send_rows(all);
 }
@@ -146,22 +143,50 @@ static void apply_run(struct timers *all, struct timer *t, const struct timer_ru
         report_run(all, t, TIMER_KILLED);
 }
 
+static void begin_recording(struct timers *all);
+
+static void update_condition(struct timers *all)
+{
+    TIMERS_FOREACH (t, all)
+        if (t->seen.is_idle) {
+            condition_set(all->ctx, CONDITION_TIMER_IDLE, t->row.name,
+                          FORMAT(PROBLEM_TEXT_SIZE,
+                                 "an interval needs a first run: on the leader, systemctl start %.100s. "
+                                 "Else correct OnCalendar=, or remove RemainAfterExit= from that job",
+                                 t->seen.job));
+            return;
+        }
+    condition_clear(all->ctx, CONDITION_TIMER_IDLE);
+}
+
+static void record(struct timers *all, struct timer *t)
+{
+    const struct timer_row before = t->row;
+
+    apply_run(all, t, &t->seen);
+    t->row.next_ms = t->seen.is_idle ? 0 : t->seen.next_ms;
+    job_results_observe(all->uses.results, t->seen.job, &t->seen.result);
+    if (before.epoch != all->claim.epoch || before.outcome != t->row.outcome ||
+        before.started_ms != t->row.started_ms || before.covered_ms != t->row.covered_ms ||
+        before.next_ms != t->row.next_ms)
+        store(all, t);
+}
+
 void timers_observe(struct timers *all, const struct timer_run *run)
 {
     struct timer *t = find_timer(all, run->name);
 
+    if (!run->name[0] && all->phase == TIMERS_RECORDING)
+        job_results_observe(all->uses.results, run->job, &run->result);
     if (!t)
         return;
     t->persistent = run->persistent;
     t->seen = *run;
-    if (all->phase != TIMERS_RECORDING)
-        return;
-    const struct timer_row before = t->row;
-
-    apply_run(all, t, run);
-    if (before.epoch != all->claim.epoch || before.outcome != t->row.outcome ||
-        before.started_ms != t->row.started_ms || before.covered_ms != t->row.covered_ms)
-        store(all, t);
+    update_condition(all);
+    if (all->phase == TIMERS_RECORDING)
+        record(all, t);
+    else if (all->phase == TIMERS_ORDERED && all->is_late)
+        begin_recording(all);
 }
 
 /* ---------------------------------------------------------------- a start */
@@ -210,7 +235,10 @@ static void queue_read(struct timers *all)
 {
     const struct client_statement s = {take_table, all, .reads = true, .causal = true};
 
-    CLIENT_QUEUE(all->ctx->client, &s, statement_format, TIMER_READ_SQL, all->ctx->config->name);
+    if (client_schema_age(all->ctx->client) == SCHEMA_AGE_CURRENT)
+        CLIENT_QUEUE(all->ctx->client, &s, statement_format, TIMER_READ_PLANS_SQL, all->ctx->config->name);
+    else
+        CLIENT_QUEUE(all->ctx->client, &s, statement_format, TIMER_READ_SQL, all->ctx->config->name);
 }
 
 /* The timer also wakes the loop when the start may wait no longer. */
@@ -228,7 +256,10 @@ static void read_table(void *userdata)
 static void begin_epoch(struct timers *all, const struct lease_command *c)
 {
     all->phase = TIMERS_READING;
+    all->is_late = false;
+    all->pause_ms = 0;
     all->claim.epoch = c->note.epoch;
+    job_results_begin(all->uses.results, c->note.epoch);
     all->began_ns = clocks_boot_ns();
     all->began_ms = c->note.role == LEASE_PROMOTING ? clocks_wall_ms() : 0;
     TIMERS_FOREACH (t, all)
@@ -236,17 +267,33 @@ static void begin_epoch(struct timers *all, const struct lease_command *c)
     read_table(all);
 }
 
+static struct timer_run order_from_row(const struct timers *all, const struct timer_row *row)
+{
+    uint64_t led_until_ms = timer_led_until_ms(row, &all->claim);
+
+    return (struct timer_run){
+        .covered_ms = row->covered_ms,
+        .quiet_ms = timer_quiet_since_ms(row, &all->claim),
+        .led_until_ms = led_until_ms,
+        .makes_up = all->ctx->config->timer_catch_up,
+        .plan = {.promise_ms = row->next_ms,
+                 .started_ms = row->started_ms,
+                 .ended_ms = row->outcome == TIMER_RUNNING ? led_until_ms : row->ended_ms}};
+}
+
 /* Without a row, we only know when the last leader was alive. No run is made up then. */
 static void make_order(const struct timers *all, const struct timer *t, struct timer_run *ret)
 {
     uint64_t seen_ms = history_last_leader_ms(all->uses.history);
 
-    *ret = (struct timer_run){
-        .covered_ms = seen_ms ?: clocks_wall_ms(), .is_estimate = seen_ms != 0, .quiet_ms = UINT64_MAX};
-    if (t->row.epoch != 0)
-        *ret = (struct timer_run){.covered_ms = t->row.covered_ms,
-                                  .quiet_ms = timer_quiet_since_ms(&t->row, &all->claim),
-                                  .makes_up = all->ctx->config->timer_catch_up};
+    if (all->phase == TIMERS_READING)
+        *ret = (struct timer_run){.covered_ms = clocks_wall_ms(), .plan.is_late = true};
+    else if (t->row.epoch != 0)
+        *ret = order_from_row(all, &t->row);
+    else
+        *ret = (struct timer_run){
+            .covered_ms = seen_ms ?: clocks_wall_ms(), .is_estimate = seen_ms != 0, .quiet_ms = UINT64_MAX};
+    ret->is_kept = true;
     strcpy(ret->name, t->row.name);
 }
 
@@ -254,12 +301,15 @@ void timers_write_order(struct timers *all)
 {
     if (all->count == 0)
         return;
-    all->phase = TIMERS_ORDERED;
     all->file.count = 0;
     TIMERS_FOREACH (t, all)
         make_order(all, t, &all->file.list[all->file.count++]);
     timer_runs_save(all->ctx->config->run_dir, RUN_TIMERS_ORDER, all->claim.epoch,
                     &all->file); /* else none runs */
+    if (all->phase == TIMERS_READING)
+        all->is_late = true;
+    else
+        all->phase = TIMERS_ORDERED;
 }
 
 static const char *describe_miss(const struct timer_run *start)
@@ -271,39 +321,53 @@ static const char *describe_miss(const struct timer_run *start)
                : "was missed, because no host led";
 }
 
-/* Takes the promote hook's answer. False: it has given none. */
-static bool take_gaps(struct timers *all)
+static void take_gaps(struct timers *all, struct timer *t, const struct timer_run *start)
 {
-    if (!timer_runs_load(all->ctx->config->run_dir, RUN_TIMERS_START, all->claim.epoch, &all->file))
-        return false;
-    TIMER_RUNS_FOREACH(start, &all->file)
-    {
-        struct timer *t = find_timer(all, start->name);
-
-        if (!t || t->row.epoch == all->claim.epoch) /* the previous sidecar has taken it */
-            continue;
-        t->persistent = start->persistent;
-        if (t->row.outcome == TIMER_RUNNING)
-            report_run(all, t, TIMER_UNKNOWN);
+    t->persistent = start->persistent;
+    if (t->row.outcome == TIMER_RUNNING)
+        report_run(all, t, TIMER_UNKNOWN);
+    if (start->is_uncomputed)
+        report(all, t, "job-unknown",
+               FORMAT(ROWS_TEXT_MAX, "systemd-analyze has not said whether a run was due from %s to %s (UTC)",
+                      UTC_TEXT(start->unknown.first_ms), UTC_TEXT(start->unknown.last_ms)));
+    else
         report_span(all, t, "job-unknown", start->unknown,
                     "may or may not have taken place: no leader has recorded it. It is not made up");
-        report_span(all, t, "job-missed", start->missed, describe_miss(start));
-        strcpy(t->row.job, start->job);
-        t->row.covered_ms = start->covered_ms;
-        t->row.stopped_ms = 0;
-        store(all, t);
+    report_span(all, t, "job-missed", start->missed, describe_miss(start));
+    if (start->plan.started_ms > t->row.started_ms) /* the next leader must count from there, too */
+        t->row.outcome = TIMER_UNKNOWN;
+    if (start->plan.started_ms != 0) {
+        t->row.started_ms = start->plan.started_ms;
+        t->row.ended_ms = start->plan.ended_ms;
     }
-    return true;
+    strcpy(t->row.job, start->job);
+    t->row.covered_ms = start->covered_ms;
+    t->row.stopped_ms = t->row.next_ms = 0;
+    store(all, t);
 }
 
+/* While the gaps are still open, the rows must stay as they are. */
 static void begin_recording(struct timers *all)
 {
-    if (!take_gaps(all) && all->began_ms != 0)
-        return; /* the gaps are still open, so the rows must stay as they are */
+    if (!timer_runs_load(all->ctx->config->run_dir, RUN_TIMERS_START, all->claim.epoch, &all->file) &&
+        all->began_ms != 0)
+        return;
+    all->is_late = false;
+    TIMER_RUNS_FOREACH (start, &all->file)
+        all->is_late = all->is_late || start->plan.is_late;
+    if (all->is_late)
+        return;
     all->phase = TIMERS_RECORDING;
-    TIMERS_FOREACH (t, all)
+    TIMERS_FOREACH (t, all) {
+        const struct timer_run *start = timer_runs_find(&all->file, t->row.name);
+
+        if (t->row.epoch == all->claim.epoch && t->row.outcome != TIMER_RUNNING) /* by the previous sidecar */
+            job_results_skip(all->uses.results, t->row.job, t->row.started_ms);
+        else if (t->row.epoch != all->claim.epoch && start)
+            take_gaps(all, t, start);
         if (t->seen.name[0])
-            timers_observe(all, &t->seen);
+            record(all, t);
+    }
 }
 
 /* Our own last row may be newer than the stored one. */
@@ -339,40 +403,87 @@ static bool expects_stop_record(struct timers *all)
     return false;
 }
 
+static void take_pause(struct timers *all, const struct table *table)
+{
+    struct timer_row row;
+
+    if (!table || !timer_decode(table, 0, &row) || row.paused_ms == 0)
+        return;
+    uint64_t until_ms = clocks_wall_ms() + min_u64(row.paused_ms, TIMER_PAUSE_MS);
+
+    if (until_ms > all->pause_ms + 1000) /* each change costs a write of the rows */
+        all->pause_ms = until_ms;
+}
+
 static void take_table(const struct client_answer *a, void *userdata)
 {
     struct timers *all = userdata;
     const struct table *table = client_rows(a);
     struct timer_row running;
 
-    if (!table && !answer_absent(a->error))
+    if (!table && !answer_absent(a->error) && !answer_permanent(a->error))
         return;
+    if (all->phase == TIMERS_RECORDING)
+        take_pause(all, table);
     all->leader_runs_job = timer_find_running(table, all->ctx->lease->row.version.epoch, &running);
     if (all->phase != TIMERS_READING)
         return;
     take_rows(all, table);
     if (all->claim.doubt_ms != 0)
         all->claim.doubt_ms = max_u64(all->claim.doubt_ms, wall_ms_before(a->instance_up_ns));
+    if (all->began_ms != 0 && expects_stop_record(all))
+        return;
+    all->phase = TIMERS_READ;
     if (all->began_ms == 0)
         begin_recording(all);
-    else if (!expects_stop_record(all))
-        all->phase = TIMERS_READ;
+    if (all->is_late)
+        timers_write_order(all);
 }
 
 /* ---------------------------------------------------------------- a stop */
 
+static bool precedes_promise(const struct timer *t, uint64_t at_ms)
+{
+    return at_ms + TIMER_TOLERANCE_MS < t->row.next_ms;
+}
+
+/* Before the promise, the keeper has dropped a trigger, and a run was started by hand. Neither covers a time.
+ */
+static void find_covered(const struct timer *t, struct timer_run *last)
+{
+    if (last->skipped && precedes_promise(t, last->covered_ms)) {
+        last->covered_ms = 0;
+        last->skipped = false;
+    }
+    if (!precedes_promise(t, last->started_ms))
+        last->covered_ms = max_u64(last->covered_ms, last->started_ms);
+}
+
+static void record_last_result(struct timers *all, const struct timer *t, const struct timer_run *last)
+{
+    struct timer_result result = last->result;
+
+    if (result.started_ms < max_u64(all->began_ms, t->seen.plan.began_ms))
+        return;
+    result.has_ended = result.has_ended && !last->killed;
+    job_results_observe(all->uses.results, last->job, &result);
+    if (!result.has_ended)
+        job_results_kill(all->uses.results, last->job);
+}
+
 /* Only the hook's report shows that no later run has begun. */
 static void record_stop(struct timers *all, struct timer *t, struct timer_run *last)
 {
-    bool is_lost =
-        last && last->skipped && (last->covered_ms > t->row.covered_ms || t->row.outcome == TIMER_RUNNING);
-
     if (!last) {
         if (t->row.outcome == TIMER_RUNNING)
             report_run(all, t, TIMER_UNKNOWN);
         store(all, t);
         return;
     }
+    record_last_result(all, t, last);
+    find_covered(t, last);
+    bool is_lost = last->skipped && (last->covered_ms > t->row.covered_ms || t->row.outcome == TIMER_RUNNING);
+
     if (is_lost) {
         t->row.started_ms = last->covered_ms;
         report_run(all, t, TIMER_UNKNOWN);
@@ -396,6 +507,8 @@ static void end_epoch(struct timers *all)
                 record_stop(all, t, timer_runs_find(&all->file, t->row.name));
     }
     all->phase = TIMERS_IDLE;
+    job_results_end(all->uses.results);
+    condition_clear(all->ctx, CONDITION_TIMER_IDLE);
 }
 
 /* ---------------------------------------------------------------- the calls */
@@ -422,6 +535,12 @@ void timers_tick(struct timers *all)
     if (all->count == 0)
         return;
     read_table(all);
+    if (all->phase == TIMERS_ORDERED && all->is_late) /* the file may not have been written */
+        timers_write_order(all);
+    if (all->phase == TIMERS_RECORDING && (timers_job_runs(all) || clocks_wall_ms() < all->pause_ms) &&
+        client_schema_age(all->ctx->client) == SCHEMA_AGE_CURRENT)
+        queue_read(all);
+    job_results_tick(all->uses.results);
     send_rows(all);
 }
 
@@ -439,6 +558,17 @@ void timers_ask_leader(struct timers *all)
 {
     if (all->count > 0)
         queue_read(all);
+}
+
+void timers_pause_leader(struct timers *all)
+{
+    const struct client_statement s = {.low_priority = true};
+
+    if (clocks_boot_ns() - all->paused_ns < TIMER_PAUSE_EVERY_NS ||
+        client_schema_age(all->ctx->client) != SCHEMA_AGE_CURRENT)
+        return;
+    all->paused_ns = clocks_boot_ns();
+    CLIENT_QUEUE(all->ctx->client, &s, statement_format, TIMER_PAUSE_SQL, all->ctx->config->name);
 }
 
 void timers_init(struct timers *all)

@@ -4,7 +4,7 @@
  * history (R37).
  *
  * A start first reads the table, and gives the promote hook an order. The hook knows the calendars, and
- * answers with the gaps. While this member leads, the watch of the units reports each run. The hook that
+ * answers with the gaps. While this member leads, the keeper reports each run, and the next. The hook that
  * stops the units reports the last one. No job waits for any of this.
  *
  * All functions run in the event loop's thread, and do nothing for a controller without a timer.
@@ -13,8 +13,6 @@
 #include "daemon/context.h"
 #include "database/client/client.h"
 #include "database/sql/timer.h"
-
-#define TIMERS_NOTICES_MAX 16 /* of one step; the history has all */
 
 struct timer {
     struct timer_row row;
@@ -32,28 +30,26 @@ enum timers_phase {
     TIMERS_RECORDING, /* the rows are this epoch's */
 };
 
-struct notice_to_send {
-    struct statement_event event;
-    char reason[ROWS_TEXT_MAX + 1];
-};
-
 struct timers {
     struct context *ctx;
     struct {
         struct history *history;
+        struct job_results *results;
+        struct notifications *notifications;
     } uses;
 
     enum timers_phase phase;
     struct timer_claim claim;
     bool was_released;
+    bool is_late; /* the start has not waited for the table, and the keeper has not taken its order yet */
     uint64_t began_ns;
     uint64_t began_ms; /* of our start; runs before it belong to another epoch. 0: resumed or adopted */
     bool leader_runs_job;
     struct timer_runs file;
     size_t count; /* 0: the controller has no timer */
     struct timer list[UNIT_SET_MAX];
-    size_t notice_count;
-    struct notice_to_send notices[TIMERS_NOTICES_MAX];
+    _Atomic uint64_t pause_ms; /* the keeper's thread reads it */
+    uint64_t paused_ns;        /* when we last asked the leader for a pause */
 };
 
 void timers_init(struct timers *timers);
@@ -68,9 +64,14 @@ void timers_write_order(struct timers *timers);
 
 void timers_observe(struct timers *timers, const struct timer_run *run);
 
-/* An alarm that the history has, and the webhooks still lack; NULL: none. Valid until the next call here. */
-const struct statement_event *timers_take_alarm(struct timers *timers);
-
 /* Does a job run? A follower knows that as of its last timers_ask_leader(). */
 bool timers_job_runs(const struct timers *timers);
 void timers_ask_leader(struct timers *timers);
+
+/* Asks the leader to start no new run for a while. Call it again and again while a job is awaited. */
+void timers_pause_leader(struct timers *timers);
+
+static inline const _Atomic uint64_t *timers_pause_ms(const struct timers *timers)
+{
+    return &timers->pause_ms;
+}

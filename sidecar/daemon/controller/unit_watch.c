@@ -28,20 +28,21 @@
 struct watch_task {
     uint64_t epoch;
     const struct config *config; /* the thread reads no option that a reload changes */
+    const _Atomic uint64_t *pause_ms;
 };
 
 struct watch_report {
     enum watch_result result; /* WATCH_CANCELLED: the units still run */
     bool stopping, stopped_cleanly;
     char text[HEALTH_TEXT_SIZE];
-    struct timer_run timer; /* if it has a name, the report says nothing else */
+    struct timer_run timer; /* if it has a name or a job, the report says nothing else */
 };
 
-static void report_timer(const struct watch_spec *spec, const struct timer_run *run)
+static void report_timer(void *work, const struct timer_run *run)
 {
     struct watch_report m = {.result = WATCH_CANCELLED, .timer = *run};
 
-    work_report(spec->userdata, &m);
+    work_report(work, &m);
 }
 
 static void report_stopping(const struct watch_spec *spec, bool stopping)
@@ -57,13 +58,15 @@ static void run_watch(struct work *work, void *task)
     const struct watch_task *t = task;
     const struct config *c = t->config;
     _cleanup_(job_watch_close) struct job_watch references = {};
+    const struct timer_keeper_spec timers = {c->run_dir,  t->epoch,     work_cancel_fd(work),
+                                             t->pause_ms, report_timer, work};
     const struct watch_spec spec = {.names = c->controller_unit,
                                     .run_dir = c->run_dir,
                                     .lease = c->name,
                                     .cancel_fd = work_cancel_fd(work),
                                     .on_stopping = report_stopping,
                                     .ret_references = &references,
-                                    .on_timer = report_timer,
+                                    .timers = &timers,
                                     .userdata = work};
     _cleanup_(freep) struct health *health = calloc(1, sizeof *health); /* large, and mostly unused */
     enum watch_result result;
@@ -131,7 +134,7 @@ static void on_watch_report(void *userdata, const void *report)
     struct unit_watch *w = userdata;
     const struct watch_report *m = report;
 
-    if (m->timer.name[0]) {
+    if (m->timer.name[0] || m->timer.job[0]) {
         timers_observe(w->uses.timers, &m->timer);
         return;
     }
@@ -161,7 +164,8 @@ void unit_watch_update(struct unit_watch *w)
     struct watch_task t = {.epoch = w->ctx->lease->role == LEASE_LEADER && w->ctx->config->controller_unit[0]
                                         ? w->ctx->lease->own.epoch
                                         : 0,
-                           .config = w->ctx->config};
+                           .config = w->ctx->config,
+                           .pause_ms = timers_pause_ms(w->uses.timers)};
     const struct work_spec spec = {.run = run_watch,
                                    .task = &t,
                                    .task_size = sizeof t,

@@ -109,7 +109,7 @@ const char *refusals_unfit(const struct context *ctx, const struct rows_request 
     const struct problem *cause = conditions_first(&ctx->conditions, EFFECT_UNFIT);
     char reason[ROWS_TEXT_MAX + 1];
 
-    if (config_driver(ctx->config)->starts_once)
+    if (ctx->job)
         return ONCE_REFUSAL;
     if (!cause)
         return refusals_cannot_claim(ctx, q, ctx->config->member, ret);
@@ -130,5 +130,5 @@ const char *refusals_maintenance(const struct context *ctx, enum action_origin o
                            action_origin_names[origin], held ? "hold" : "package upgrade");
     if (job_runs)
         return OUTCOME_JOB_REFUSAL;
-    return config_driver(ctx->config)->starts_once ? ONCE_REFUSAL : NULL;
+    return ctx->job ? ONCE_REFUSAL : NULL;
 }

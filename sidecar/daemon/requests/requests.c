@@ -150,7 +150,7 @@ static void poll_requests(void *userdata)
         r->claim_under_way = queue_claim(r, r->id) == 0;
     execution_poll(r->uses.execution);
     finish_if_done(r);
-    if (!renewals_announce_requests(r) || requests_delay_start(r))
+    if ((!renewals_announce_requests(r) && !r->ctx->is_unlisted) || requests_delay_start(r))
         query_requests(r);
     /* Otherwise requests_apply_note() restarts the polling. */
     if (r->id != 0 || execution_is_possible(r->ctx->lease))

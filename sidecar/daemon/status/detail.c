@@ -61,7 +61,7 @@ static void describe_controller(const struct config *c, struct member_setting *r
     else if (c->controller_command[0])
         describe_command(c->controller_command, ret);
     else if (config_driver(c)->starts_once)
-        set_text(ret, CONFIG_ONCE_VERSION);
+        set_text(ret, c->controller_version);
     else if (!config_driver(c)->has_conf_file)
         set_text(ret, "its own hooks");
 }
@@ -271,8 +271,8 @@ void detail_publish(struct detail *dt)
                               .start = *starts_last(dt->uses.starts),
                               .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
 
-    if (dt->ctx->lease->name.state !=
-        LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
+    /* R10: the row may belong to another sidecar with our name. */
+    if (dt->ctx->lease->name.state != LEASE_NAME_OURS || dt->ctx->is_unlisted)
         return;
     describe_daemon(dt, &d);
     describe_addresses(dt, &d.settings[SETTING_ADDRESSES]);

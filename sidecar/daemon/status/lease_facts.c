@@ -2,6 +2,7 @@
 
 #include "daemon/controller/copy_watch.h"
 #include "daemon/history.h"
+#include "daemon/runs.h"
 #include "daemon/status/errors.h"
 #include "database/link/dump_load.h"
 #include "database/link/remedy.h"
@@ -12,6 +13,7 @@
 #define CRASHES_QUERY_TICKS     3
 #define ALARMS_INTERVAL_NS      (20 * LEASE_NS_PER_S) /* between queries; our own alarm causes one at once */
 #define OPEN_ALARMS_INTERVAL_NS (5 * LEASE_NS_PER_S)
+#define OWN_RUNS_INTERVAL_NS    (2 * LEASE_NS_PER_S) /* a job may run each second */
 #define ALARMS_VALID_NS         (3 * ALARMS_INTERVAL_NS)
 
 static struct crash_loop_window configured_window(const struct known_facts *k)
@@ -76,6 +78,37 @@ static void query_crashes_if_due(struct known_facts *k, const struct lease_repor
         k->queried_epoch = k->ctx->lease->epoch_seen;
 }
 
+static bool has_jobs(const struct known_facts *k)
+{
+    return config_has_timer(k->ctx->config) && client_schema_age(k->ctx->client) == SCHEMA_AGE_CURRENT;
+}
+
+static void record_jobs(const struct client_answer *a, void *userdata)
+{
+    struct known_facts *k = userdata;
+
+    if (!client_rows(a))
+        return;
+    jobs_decode(client_rows(a), &k->summary.jobs);
+    k->jobs_read_ns = clocks_boot_ns();
+    k->ctx->report_due = k->ctx->status_due = true;
+}
+
+static void query_jobs_if_due(struct known_facts *k, const struct lease_report *report)
+{
+    const struct client_statement s = {record_jobs, k, .reads = true, .low_priority = true};
+    uint64_t now_ns = clocks_boot_ns(), own_runs = runs_stored_count(k->uses.runs);
+    uint64_t interval_ns = own_runs != k->own_runs                 ? OWN_RUNS_INTERVAL_NS
+                           : report_has(report, REPORT_JOB_FAILED) ? OPEN_ALARMS_INTERVAL_NS
+                                                                   : ALARMS_INTERVAL_NS;
+
+    if ((k->jobs_asked_ns == 0 || now_ns - k->jobs_asked_ns >= interval_ns) && has_jobs(k) &&
+        CLIENT_QUEUE(k->ctx->client, &s, statement_format, JOBS_READ_SQL, k->ctx->config->name) == 0) {
+        k->jobs_asked_ns = now_ns;
+        k->own_runs = own_runs;
+    }
+}
+
 void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *report)
 {
     const struct client_statement s = {record_alarms, k, .reads = true, .low_priority = true};
@@ -86,6 +119,7 @@ void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *
     if (k->ctx->exiting || k->members_read_ns == 0 || client_overload_pause_ns(k->ctx->client) != 0)
         return;
     query_crashes_if_due(k, report);
+    query_jobs_if_due(k, report);
     if ((k->alarms_asked_ns == 0 || own_alarms != k->own_alarms ||
          now_ns - k->alarms_asked_ns >= interval_ns) &&
         CLIENT_QUEUE(k->ctx->client, &s, statement_format, OPEN_ALARM_KINDS_SQL, k->ctx->config->name) == 0) {
@@ -141,6 +175,10 @@ void lease_facts_make_report(struct known_facts *k, struct view *v)
         update_own_hold(v, &k->summary.hold);
     v->details.crash_loop = k->summary.crash_loop;
     v->details.alarms = k->summary.alarms;
+    k->summary.is_for_commands = k->ctx->job != NULL;
+    k->summary.jobs_unknown = has_jobs(k) && is_older_than(k->jobs_read_ns, ALARMS_VALID_NS);
+    v->jobs.count = k->summary.jobs_unknown ? 0 : k->summary.jobs.count;
+    memcpy(v->jobs.list, k->summary.jobs.list, v->jobs.count * sizeof *v->jobs.list);
     v->details.alarms_known = !facts.alarms_unknown;
     if (load != 0) {
         facts.load.reason = dump_load_describe(load);

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Collects the input for the health report (report/lease_report.h). Most of it comes from the sidecar's
- * status and its last read of the member table. Only open alarms and crash loops need extra queries.
+ * status and its last read of the member table. Only alarms, crash loops and jobs need extra queries.
  */
 #include "daemon/context.h"
 #include "database/client/client.h"
@@ -15,6 +15,7 @@ struct known_facts {
         struct copy_watch *copy_watch;
         const struct errors *errors;
         const struct history *history;
+        const struct runs *runs;
     } uses;
 
     struct lease_summary summary;
@@ -26,6 +27,7 @@ struct known_facts {
      * query that was answered. All crashes up to known_epoch are known.
      */
     uint64_t queried_epoch, answered_epoch, known_epoch;
+    uint64_t jobs_read_ns, jobs_asked_ns, own_runs; /* as for the alarms */
     unsigned ticks;
 };
 

@@ -294,6 +294,8 @@ void status_write(struct status *s)
     const char *path = FSIO_PATH(s->ctx->config->run_dir, RUN_STATUS);
 
     s->ctx->status_due = false;
+    if (s->ctx->is_unlisted)
+        return;
     collect_and_post(s, true);
     s->written_report = digest_of(&s->view.report);
     notify_service_manager(s, s->view.details.why_not.text);

@@ -251,7 +251,7 @@ void notifications_queue_note(struct notifications *n, const struct lease_comman
 
 void notifications_queue_alarm(struct notifications *n, const struct statement_event *event)
 {
-    struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = true};
+    struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
 
     snprintf(notice.what, sizeof notice.what, "%s", event->what);
     snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(n->ctx->lease->role));

@@ -22,7 +22,7 @@ void notifications_start(struct notifications *notifications);
 void notifications_queue_note(struct notifications *notifications, const struct lease_command *note,
                               const struct statement_event *event);
 
-/* Sends an alarm that does not come from the core, such as one about synced files. */
+/* Sends an alarm that does not come from the core, such as one about synced files, or the end of one. */
 void notifications_queue_alarm(struct notifications *notifications, const struct statement_event *event);
 
 /*

@@ -1,6 +1,7 @@
 #pragma once
 /* What a report needs to know of a lease, besides its row and its members. Pure. Thread: any. */
 #include "database/facts/crash_loop.h"
+#include "database/sql/run.h"
 
 #define OPEN_ALARM_KINDS_MAX 16
 
@@ -21,6 +22,9 @@ struct lease_summary {
     char retired_at[ROWS_WORD_MAX + 1];
     struct open_alarms alarms;
     struct crash_loop crash_loop;
+    bool is_for_commands; /* it has no holder between runs (R38.10) */
+    bool jobs_unknown;
+    struct jobs jobs;
 };
 
 /* The kinds of the open alarms. %s is the name of the lease. */

@@ -153,9 +153,10 @@ static const char *password_warning(const char *password, const char *rest)
     return NULL;
 }
 
-static int read_password(int fd, char *buffer, char *ret_password, const char **ret_warning)
+static int read_password(const char *path, int fd, char *buffer, char *ret_password, const char **ret_warning)
 {
-    int private = fsio_is_private(fd);
+    bool is_of_commands = strcmp(strrchr(path, '.') ?: "", ENDPOINT_COMMAND_PASSWORD_SUFFIX) == 0;
+    int private = is_of_commands && geteuid() == 0 ? fsio_is_private_to_owner(fd) : fsio_is_private(fd);
 
     if (private <= 0)
         return private < 0 ? ENDPOINT_UNREADABLE : ENDPOINT_EXPOSED;
@@ -187,7 +188,7 @@ int endpoint_password_read_and_check(const char *path, char *ret_password, const
     /* O_NONBLOCK: do not hang if the path is a FIFO. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     *ret_warning = NULL;
-    int r = fd < 0 ? ENDPOINT_UNREADABLE : read_password(fd, buffer, ret_password, ret_warning);
+    int r = fd < 0 ? ENDPOINT_UNREADABLE : read_password(path, fd, buffer, ret_password, ret_warning);
     if (r == ENDPOINT_UNREADABLE)
         unreadable_note(path, errno);
     if (fd >= 0)

@@ -10,8 +10,10 @@
 
 #define ENDPOINT_TEXT_MAX     255 /* bytes of the text, without the NUL */
 #define ENDPOINT_PASSWORD_MAX 255
-#define ENDPOINT_USER_MAX     80
-#define ENDPOINT_PORT_DEFAULT 3306
+/* Such a file belongs to the user of command_user. The verbs of root read it, too. */
+#define ENDPOINT_COMMAND_PASSWORD_SUFFIX ".run-password"
+#define ENDPOINT_USER_MAX                80
+#define ENDPOINT_PORT_DEFAULT            3306
 
 #define ENDPOINT_FINGERPRINT_SIZE    128
 #define ENDPOINT_FINGERPRINT_COMMAND "openssl x509 -noout -fingerprint -sha1 -in server-cert.pem"

@@ -311,6 +311,30 @@ static void test_early_releases_gate_only_the_first_line(void **state)
     }
 }
 
+static void test_first_enable_refuses_an_offset_of_the_host(void **)
+{
+    struct unit_info *timer = add_unit("a.timer"), *job = add_unit("a.service");
+
+    job->type = "oneshot";
+    timer->triggers = "a.service";
+    timer->timers_calendar = "OnCalendar *-*-* 03:00:00";
+    assert_int_equal(verdict_with("a.timer", "", IN_MEMORY), ACCEPTED);
+    timer->randomized_offset_us = 1;
+    verdict_with("a.timer", "", IN_MEMORY);
+    assert_true(problems.count == 1 && shape_problem_refuses(&problems.list[0], true));
+    verdict(); /* a lease that exists keeps working */
+    assert_true(problems.count == 1 && !shape_problem_refuses(&problems.list[0], false));
+}
+
+static void test_first_enable_of_cron_names_the_other_jobs(void **)
+{
+    add_unit("cron.service");
+    assert_int_equal(verdict(), ACCEPTED);
+    verdict_with("cron", "", IN_MEMORY);
+    assert_true(problems.count == 1 && !shape_problem_refuses(&problems.list[0], false));
+    assert_non_null(strstr(problems.list[0].problem.text, "their own cron jobs"));
+}
+
 int shape_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +344,8 @@ int shape_tests(void)
         TEST(test_incomplete_set_is_refused),
         TEST(test_database_and_sidecar_are_refused),
         TEST(test_job_needs_its_timer),
+        TEST(test_first_enable_refuses_an_offset_of_the_host),
+        TEST(test_first_enable_of_cron_names_the_other_jobs),
         TEST(test_service_without_process_is_a_risk),
         TEST(test_problem_quotes_its_commands),
         TEST(test_weakened_gate_is_a_risk),

@@ -51,7 +51,7 @@ static const struct {
     {{"list", "--config", "CONFIG", "--timeout", "2h"}, CLI_USAGE, "--timeout \"2h\" is not a valid time"},
     /* An option of another verb is an error, not ignored. */
     {{"list", "--config", "CONFIG", "--print-sql"}, CLI_USAGE, "unrecognized option"},
-    {{"run", "--config", "CONFIG", "--timeout", "1s"}, CLI_USAGE, "unrecognized option"},
+    {{"run", "--config", "CONFIG", "--timeout", "1s"}, CLI_USAGE, "need a COMMAND after --"},
     {{"version", "--lease", "a"}, CLI_USAGE, "unrecognized option"},
     {{"run", "--config", "CONFIG", "--check-config"}, CLI_USAGE, "promote: hook refused: "},
     {{"run", "--config", "CONFIG", "--print-config"}, CLI_OK, "# ttl = \"20s\";"},

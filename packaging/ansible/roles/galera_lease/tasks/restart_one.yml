@@ -25,9 +25,10 @@
           check_mode: false
           changed_when: false
 
+        # Without --timeout, the verb waits for a job for as long as that runs.
         - name: Move the controller
           ansible.builtin.command: >-
-            galera-lease switchover --lease {{ galera_lease_name | quote }} --timeout 10m
+            galera-lease switchover --lease {{ galera_lease_name | quote }} --after-job
             --reason "Ansible restarts the sidecar"
           changed_when: true
 
