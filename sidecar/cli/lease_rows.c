@@ -125,7 +125,7 @@ int lease_rows_make_report(struct session *s, const struct lease_rows *rows, str
         return code;
     r->local = local_status_fresh(c);
     lease_facts_add_host(&r->facts, c, &r->local);
-    if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
+    if (!r->summary.is_for_commands && !listing_has_leader(&listing) && !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);
     return CLI_OK;

@@ -297,6 +297,34 @@ static void print_last_starts(const struct listing *l, FILE *f)
         fputc('\n', f);
 }
 
+static const char *format_time(uint64_t ms, char ret[FORMAT_TIME_SIZE])
+{
+    strcpy(ret, "-");
+    if (ms != 0)
+        format_utc((time_t)(ms / 1000), "%F %T", ret);
+    return ret;
+}
+
+static void print_jobs(const struct jobs *jobs, FILE *f)
+{
+    char text[RUN_TEXT_SIZE], at[FORMAT_TIME_SIZE];
+
+    for (const struct job *job = jobs->list; job < jobs->list + jobs->count; job++) {
+        fprintf(f, "Job: %s", job->last.job);
+        if (job->last.outcome != RUN_RUNNING)
+            fprintf(f, " began on %s at %s (UTC), and %s.", job->last.member,
+                    format_time(job->last.started_ms, at), run_describe(&job->last, text));
+        if (job->running_on[0])
+            fprintf(f, "%s runs on %s since %s (UTC).", job->last.outcome != RUN_RUNNING ? " It" : "",
+                    job->running_on, format_time(job->running_since_ms, at));
+        else if (job->next_ms != 0)
+            fprintf(f, " Next: %s", format_time(job->next_ms, at));
+        fputc('\n', f);
+    }
+    if (jobs->omitted > 0)
+        fprintf(f, "... and more jobs: SELECT * FROM galera_lease.jobs\n");
+}
+
 void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
@@ -309,6 +337,9 @@ void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
                 sync_cost_describe(l->facts->files, l->row, l->facts->context.freshness.stale_ms, cost));
     if (l->facts->files && l->facts->files->busiest[0])
         fprintf(f, "       the busiest file is %s\n", l->facts->files->busiest);
+    if (l->facts->summary->is_for_commands)
+        fprintf(f, "This lease is for commands. Only those that run or wait are listed.\n");
+    print_jobs(&l->facts->summary->jobs, f);
     print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
@@ -402,6 +433,8 @@ int listing_print_json(const struct listing *l, FILE *f)
 
     json_object_set_new(root, "controller", json_pack("s?", find_setting(l, SETTING_CONTROLLER)));
     json_object_set_new(root, "floating_ip", json_pack("s?", find_setting(l, SETTING_ADDRESSES)));
+    json_object_set_new(root, "for_commands", json_boolean(facts->summary->is_for_commands));
+    json_object_set_new(root, "jobs", view_json_jobs(&facts->summary->jobs));
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
     if (facts->files && facts->files->mode != SYNC_MODE_UNKNOWN)

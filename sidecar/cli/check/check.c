@@ -258,6 +258,8 @@ void check_all(const struct check_facts *facts, struct findings *f)
     check_certificates(facts, f);
     check_schema(facts, f);
     check_selftest(facts, f);
+    if (config_driver(facts->config)->starts_once) /* it has no daemon, and no standby */
+        return;
     check_sync(facts, &report, f);
     check_members(facts, &report, f);
     check_host(facts, f);

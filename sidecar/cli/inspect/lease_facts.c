@@ -1,5 +1,7 @@
 #include "cli/inspect/lease_facts.h"
 
+#include <mysqld_error.h>
+
 #include "cli/inspect/local_status.h"
 #include "config/sync.h"
 #include "database/blocking/report_read.h"
@@ -29,6 +31,24 @@ static void read_block(struct blocking *db, const char *lease, struct lease_summ
     utf8_copy(s->stopped_by, sizeof s->stopped_by, table_text(t, 0, STOPPED_BY));
     utf8_copy(s->stop_reason, sizeof s->stop_reason, table_text(t, 0, STOP_REASON));
     utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
+}
+
+/* The last release's schema knows neither the kind of a lease nor its jobs. */
+static void read_jobs(struct blocking *db, const struct config *c, struct lease_summary *s)
+{
+    s->is_for_commands = config_driver(c)->starts_once;
+    if (blocking_facts(db)->schema_age != SCHEMA_AGE_CURRENT || (!s->is_for_commands && !config_has_timer(c)))
+        return;
+    _cleanup_(table_freep) struct table *kind =
+        s->is_for_commands ? blocking_query_or_null(db, COMMAND_LEASE_SQL, c->name) : NULL;
+    _cleanup_(table_freep) struct table *jobs = blocking_query_or_null(db, JOBS_READ_SQL, c->name);
+
+    if (blocking_error(db)->error == ER_VIEW_INVALID) /* one of its tables is missing, and check says so */
+        blocking_take_error(db);
+    s->is_for_commands = s->is_for_commands && (!kind || kind->rows > 0);
+    s->jobs_unknown = !jobs;
+    if (jobs)
+        jobs_decode(jobs, &s->jobs);
 }
 
 /* What a fresh status says replaces this member's row: a worker that hangs or fails cannot update that. */
@@ -78,11 +98,11 @@ void lease_facts_read_sync(struct blocking *db, const struct config *c, struct s
 void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
                       struct lease_summary *summary, struct sync_summary *files)
 {
-
     *summary = (struct lease_summary){};
     memset(files, 0, sizeof *files);
     if (row->syncs || c->sync.count > 0)
         lease_facts_read_sync(db, c, files);
+    read_jobs(db, c, summary);
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);
     if (rows_lease_is_blocked(row))

@@ -159,10 +159,10 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
         advice_set_user(c->user);
         return true;
     }
-    const char *remedy =
-        config_is_for_run(o->config_path)
-            ? advise("name a controller. Without one, the file serves only for run -- COMMAND: see {list}")
-            : "fix it: the sidecar does not start with it";
+    const char *remedy = config_is_for_run(o->config_path)
+                             ? advise("name a controller. Without one, the file serves only for run -- "
+                                      "COMMAND: see {list}. To check it as that, set command_user")
+                             : "fix it: the sidecar does not start with it";
 
     for (size_t i = 0; i < errors.count; i++)
         findings_add(f, FINDING_FAIL, "config", NULL, remedy, "%s", errors.list[i]);

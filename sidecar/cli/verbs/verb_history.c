@@ -10,6 +10,7 @@
 #include "cli/terminal.h"
 #include "database/facts/reason.h"
 #include "database/link/answer.h"
+#include "database/sql/run.h"
 #include "database/sql/verb_sql.h"
 #include "report/handover.h"
 #include "util/advice.h"
@@ -26,6 +27,7 @@
 
 #define DEFAULT_ROWS 20
 #define SINCE_ROWS   200
+#define RUN_ROWS     50 /* beside the events, so that a frequent job pushes none of them out */
 
 /* ---------------------------------------------------------------- --handovers */
 
@@ -94,7 +96,7 @@ static int print_handovers(struct session *s)
 /* ---------------------------------------------------------------- the events */
 
 /* The columns of the view. */
-enum { AT, LEASE, EPOCH, MEMBER, WHAT, REASON, WHO, NUMBER, LOGIN, ORIGIN };
+enum { AT, LEASE, EPOCH, MEMBER, WHAT, REASON, WHO, NUMBER, LOGIN, ORIGIN, COLUMNS };
 
 static const struct {
     size_t index;
@@ -125,6 +127,59 @@ static int read_history(struct session *s, uint64_t since_ns, struct table **ret
                          condition, SHOWN_ROWS_MAX + 1);
 }
 
+static bool add_row(struct table *t, const char *const cells[COLUMNS])
+{
+    unsigned long sizes[COLUMNS];
+
+    for (size_t c = 0; c < COLUMNS; c++)
+        sizes[c] = cells[c] ? strlen(cells[c]) : 0;
+    return table_add_row(t, (char *const *)cells, sizes);
+}
+
+static bool add_event(struct table *t, const struct table *events, size_t row)
+{
+    const char *cells[COLUMNS];
+
+    for (size_t c = 0; c < COLUMNS; c++)
+        cells[c] = table_text_or_null(events, row, c);
+    return add_row(t, cells);
+}
+
+static bool add_run(struct table *t, const struct run *run, const char *at)
+{
+    return add_row(t,
+                   (const char *[COLUMNS]){[AT] = at,
+                                           [EPOCH] = FORMAT(24, "%" PRIu64, run->epoch),
+                                           [MEMBER] = run->member,
+                                           [WHAT] = "run",
+                                           [REASON] = FORMAT(RUN_JOB_SIZE + RUN_TEXT_SIZE, "%s %s", run->job,
+                                                             run_describe(run, (char[RUN_TEXT_SIZE]){""})),
+                                           [WHO] = ""});
+}
+
+/* The events that are shown, with the @runs among them. Those are newest first. NULL: no memory. */
+static struct table *merge(const struct table *events, const struct table *runs)
+{
+    _cleanup_(table_freep) struct table *t = table_new(COLUMNS);
+    size_t next = sub_u64(events->rows, SHOWN_ROWS_MAX);
+    char at[FORMAT_TIME_SIZE];
+    struct run run;
+    bool ok = t != NULL;
+
+    if (ok)
+        t->bulk = true;
+    for (size_t i = runs ? min_u64(runs->rows, RUN_ROWS) : 0; ok && i-- > 0;) {
+        run_decode(runs, i, &run);
+        format_utc_ms(run.started_ms, ' ', at);
+        while (ok && next < events->rows && strcmp(table_text(events, next, AT), at) <= 0)
+            ok = add_event(t, events, next++);
+        ok = ok && add_run(t, &run, at);
+    }
+    while (ok && next < events->rows)
+        ok = add_event(t, events, next++);
+    return ok ? steal_ptr(t) : NULL;
+}
+
 /* Database text is untrusted: no control character may reach the terminal. */
 static const char *copy_cell(const struct table *t, size_t row, size_t column, char *buf, size_t size)
 {
@@ -140,11 +195,6 @@ static struct event_words describe_row(const struct table *t, size_t row)
                                  table_text(t, row, WHO), table_text(t, row, ORIGIN));
 }
 
-static size_t first_shown_row(const struct table *t)
-{
-    return t->rows > SHOWN_ROWS_MAX ? t->rows - SHOWN_ROWS_MAX : 0;
-}
-
 static int print_table(const struct table *t)
 {
     struct libscols_table *out = listing_new_table(stdout);
@@ -153,7 +203,7 @@ static int print_table(const struct table *t)
 
     for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++)
         r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
-    for (size_t i = first_shown_row(t); r == 0 && i < t->rows; i++) {
+    for (size_t i = 0; r == 0 && i < t->rows; i++) {
         struct libscols_line *line = scols_table_new_line(out, NULL);
         const struct event_words words = describe_row(t, i);
 
@@ -227,10 +277,10 @@ static void print_for_terminal(const struct table *t)
     char day[sizeof "2026-01-31"] = "";
     size_t width = strlen("MEMBER");
 
-    for (size_t i = first_shown_row(t); i < t->rows; i++)
+    for (size_t i = 0; i < t->rows; i++)
         width = max_u64(width, strlen(table_text(t, i, MEMBER)));
     printf("AT (UTC)  %-*s  EPOCH  WHAT\n", (int)width, "MEMBER");
-    for (size_t i = first_shown_row(t); i < t->rows; i++) {
+    for (size_t i = 0; i < t->rows; i++) {
         const char *at = CELL(t, i, AT);
 
         if (!day[0] || !starts_with(at, day))
@@ -252,7 +302,7 @@ static int print_json(const struct table *t)
     json_t *list = json_array();
     char text[CELL_MAX];
 
-    for (size_t i = first_shown_row(t); i < t->rows; i++) {
+    for (size_t i = 0; i < t->rows; i++) {
         json_t *event = json_object();
 
         for (size_t c = 0; c < ARRAY_SIZE(columns); c++) {
@@ -295,8 +345,16 @@ static int read_current_rows(struct session *s, struct lease_rows *rows)
 static int print_events(struct session *s)
 {
     const struct cli_options *o = s->options;
-    _cleanup_(table_freep) struct table *t = NULL;
-    int r = read_history(s, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &t);
+    _cleanup_(table_freep) struct table *events = NULL;
+    _cleanup_(table_freep) struct table *runs = NULL;
+    uint64_t since_ns = o->since_ns ? o->since_ns : SINCE_DEFAULT_NS;
+    int r = read_history(s, since_ns, &events);
+
+    if (r == CLI_OK && blocking_facts(s->db)->schema_age == SCHEMA_AGE_CURRENT &&
+        (config_has_timer(s->config) || config_driver(s->config)->starts_once))
+        r = session_query(s, "cannot read the runs", &runs, RUNS_READ_SQL, s->config->name,
+                          (unsigned long long)(since_ns / LEASE_NS_PER_S), RUN_ROWS + 1);
+    _cleanup_(table_freep) struct table *t = r == CLI_OK && events ? merge(events, runs) : NULL;
 
     if (r != CLI_OK || !t)
         return r != CLI_OK ? r : CLI_FAILED;
@@ -305,7 +363,9 @@ static int print_events(struct session *s)
     else if ((o->json ? print_json(t) : print_table(t)) != 0)
         return CLI_FAILED;
     fflush(stdout);
-    if (first_shown_row(t) > 0)
+    if (runs && runs->rows > RUN_ROWS)
+        output_error("of the runs, these are the newest %d; the view galera_lease.runs has more", RUN_ROWS);
+    if (events->rows > SHOWN_ROWS_MAX)
         output_error("these are the newest %d; ask for older ones in SQL: "
                      "galera-lease-sql(7)",
                      SHOWN_ROWS_MAX);

@@ -1,5 +1,6 @@
 /* list: the members of the lease, and its report, from any host. */
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "cli/lease_rows.h"
@@ -10,6 +11,16 @@
 #include "util/format.h"
 #include "util/wait.h"
 
+static void drop_ended_commands(struct member_rows *members)
+{
+    size_t count = 0;
+
+    for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
+        if (!rows_member_runs_command(m) || !rows_member_has_role(m, "ended"))
+            memmove(&members->list[count++], m, sizeof *m);
+    members->count = count;
+}
+
 /* Reads the database once and prints the list. */
 static int print_list(struct session *s)
 {
@@ -19,6 +30,7 @@ static int print_list(struct session *s)
     _cleanup_(table_freep) struct table *alarms = NULL;
     int r = lease_rows_read(s, &rows);
 
+    drop_ended_commands(&rows.members);
     if (r == CLI_OK)
         r = session_query(s, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, s->config->name,
                           LISTING_ALARMS_MAX + 1);
@@ -29,7 +41,8 @@ static int print_list(struct session *s)
 
     struct listing listing = lease_rows_listing(&rows, s->config);
     bool leader_unknown = listing_leader_unknown(&listing);
-    int code = listing_has_leader(&listing) ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
+    bool is_well = listing_has_leader(&listing) || report_has(&report.report, REPORT_COMMANDS);
+    int code = is_well ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
     listing.facts = &report.facts;
     listing.report = &report.report;

@@ -196,6 +196,21 @@ function handoverRow(s, h) {
     labelled("files", "comment", h.text.files)];
 }
 
+function jobRow(s, j) {
+  const time = (at) => (at ? when(at, s.now).replace(" UTC", "") : "");
+  const [kind, label] = j.failures ? ["bad", "failed"] : j.running_on ? ["good", "runs"]
+    : [j.outcome === "good" ? "good" : "unknown", j.outcome];
+  return ["tr", { role: "row" }, cell("short", badge(kind, label)),
+    ["th", { role: "rowheader", scope: "row" }, j.job], cell("comment", j.text),
+    labelled("on", "short", j.member), labelled("began", "short", time(j.started_at)),
+    labelled("next", "short", j.running_on ? `runs on ${j.running_on}` : time(j.next_at))];
+}
+
+function showJobs(s) {
+  $("jobs-section").hidden = !s.jobs.length;
+  patch($("jobs"), s.jobs.map((j) => jobRow(s, j)));
+}
+
 function showHandovers(s) {
   patch($("handovers"), (s.handovers ?? []).map((h) => handoverRow(s, h)));
   patch($("handovers-note"), [!s.handovers
@@ -294,6 +309,7 @@ function show(s) {
   showHeadline(kind, text, detail);
   patch($("notices"), list);
   showMembers(s);
+  showJobs(s);
   showHandovers(s);
   showEvents(s);
   showSidecar(s);

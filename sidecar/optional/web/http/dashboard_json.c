@@ -350,6 +350,7 @@ static json_t *dashboard_object(const struct context *s)
         json_object_set_new(root, "sync", view_json_sync(s->files, &s->view->row, s->stall.stale_ms));
     view_json_add_report(root, view_report(s->view, s->now), REPORT_FINDINGS_MAX);
     json_object_set_new(root, "alarms", alarms_json(s));
+    json_object_set_new(root, "jobs", view_json_jobs(&s->view->jobs));
     json_object_set_new(root, "handovers", handovers_json(s));
     json_object_set_new(root, "events", events_json(s));
     json_object_set_new(root, "role_explanation", json_string(role_explanation(s->view)));

@@ -5,6 +5,7 @@
 
 #include "report/sync_cost.h"
 #include "util/cleanup.h"
+#include "util/heap.h"
 #include "util/macro.h"
 
 #define PREFIX "galera_lease_"
@@ -70,6 +71,12 @@ static void add_duration_gauge(struct metrics *m, const char *name, uint64_t ns,
     add_family(m, name, "gauge", help);
     begin_sample(m, "", NULL, NULL, NULL, NULL);
     add_seconds(m->out, ns);
+}
+
+static void add_ms_sample(struct metrics *m, const char *label, const char *value, uint64_t ms)
+{
+    begin_sample(m, "", label, value, NULL, NULL);
+    add_seconds(m->out, ms * LEASE_NS_PER_MS);
 }
 
 static void add_histogram(struct metrics *m, const struct histogram *h, const char *label, const char *value)
@@ -303,6 +310,37 @@ static void render_open_alarms(struct metrics *m, const struct view *v, const st
                "1: the open alarms were read in the last minute.");
 }
 
+/* Of the whole lease. Prometheus reserves the label "job". */
+static void render_jobs(struct metrics *m, const struct jobs *jobs)
+{
+    add_family(m, "job_failures", "gauge", "The failed runs of a job since its last good one.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        add_sample(m, "name", job->last.job, job->failures);
+    add_family(m, "job_running", "gauge", "1: the job runs now.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        add_sample(m, "name", job->last.job, job->running_on[0] != '\0');
+    add_family(m, "job_last_run_info", "gauge", "The member that has made the job's last run.");
+    HEAP_FOREACH (job, jobs->list, jobs->count) {
+        begin_sample(m, "", "name", job->last.job, "host", job->last.member);
+        strbuf_add(m->out, "1\n");
+    }
+    add_family(m, "job_last_exit_status", "gauge", "The exit status of that run.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        if (job->last.has_status)
+            add_sample(m, "name", job->last.job, job->last.status);
+    add_family(m, "job_last_start_timestamp_seconds", "gauge", "When that run began.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        add_ms_sample(m, "name", job->last.job, job->last.started_ms);
+    add_family(m, "job_last_duration_seconds", "gauge", "How long it took.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        if (job->last.has_duration)
+            add_ms_sample(m, "name", job->last.job, job->last.duration_ms);
+    add_family(m, "job_last_success_timestamp_seconds", "gauge", "When the job's last good run began.");
+    HEAP_FOREACH (job, jobs->list, jobs->count)
+        if (job->good_ms != 0)
+            add_ms_sample(m, "name", job->last.job, job->good_ms);
+}
+
 /* The counters also show an alarm that the database has not stored. */
 static void render_alarms(struct metrics *m, const struct view *v)
 {
@@ -313,6 +351,8 @@ static void render_alarms(struct metrics *m, const struct view *v)
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++)
         add_sample(m, "alarm", lease_note_name(notes[i]), v->counters.alarms[notes[i]]);
     add_sample(m, "alarm", "late-fence", v->counters.late_fences);
+    for (unsigned i = 0; i < COUNTERS_JOB_ALARMS; i++)
+        add_sample(m, "alarm", counters_job_alarm_name(i), v->counters.job_alarms[i]);
     if (v->details.sync.state == SYNC_STATE_NONE)
         return;
     for (enum sync_note note = SYNC_NOTE_KEPT; note < SYNC_NOTES; note++)
@@ -426,6 +466,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     render_floating_ips(&m, &v->details.floating_ips);
     render_open_alarms(&m, v, now);
     render_alarms(&m, v);
+    render_jobs(&m, &v->jobs);
     render_hooks(&m, v);
     render_health(&m, v);
     render_crashes(&m, v);
