@@ -184,7 +184,7 @@ def test_stop_of_a_plain_unit_is_no_fence(install):
 
 @pytest.mark.slice
 def test_guide_for_one_command(fleet):
-    guide = (ROOT / "docs/guides/run.md").read_text()
+    guide = (ROOT / "docs/guides/run.md").read_text().partition("## Set it up without root")[2]
     [config] = re.findall(r"(?ms)^ *```\n(.*?)^ *```", guide)
     example, password, init, trial = (block.strip() for block in code_blocks(guide))
     first, second = machines = fleet.machines[:2]
@@ -210,7 +210,10 @@ def test_guide_for_one_command(fleet):
         began = time.monotonic()
         assert as_user(first, f"{example}; echo $?").stdout == "--all /srv/app\n3\n"
         print(f"a free lease: {time.monotonic() - began:.2f} s")
-        assert "released" in as_user(second, "galera-lease history --config ~/report.conf").stdout
+        assert (
+            "failed with exit status 3"
+            in as_user(second, "galera-lease history --config ~/report.conf").stdout
+        )
     finally:
         for machine in machines:
             machine.run("userdel -rf reporter", check=False)

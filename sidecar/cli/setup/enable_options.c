@@ -9,6 +9,7 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
+#include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
 #include "cli/setup/unreached.h"
 #include "config/options.h"
@@ -121,6 +122,12 @@ static const char *find_usage_problem(const struct cli_options *o, struct proble
     WORDLIST_FOREACH (unit, g->controller_exclude)
         if (wordlist_has(g->controller_unit, unit.word))
             return "--unit and --exclude-unit name the same unit";
+    if (g->command_user[0] && (cli_names_controller(o) || g->track_unit[0] || g->floating_ip.count > 0))
+        return "--for-commands is for a lease without a controller or an address";
+    if (g->command_user[0] && !o->config_path[0])
+        return "--for-commands needs a name for the lease: add --lease NAME";
+    if (g->command_user[0] && dba_has_prepared(o))
+        return "--for-commands makes an account of its own, so it needs an administrator's login";
     if (find_scripts_problem(o))
         return find_scripts_problem(o);
     if (g->controller_unit[0] && g->controller_command[0])

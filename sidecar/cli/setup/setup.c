@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errmsg.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -21,6 +22,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/hash.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wait.h"
@@ -115,7 +117,7 @@ static int make_password(void *context)
     format_hex(bytes, sizeof bytes, text + strlen(text));
     strcat(text, "\n");
     f->made_password = true;
-    return service_write_file(SETUP_PASSWORD_FILE, text, 0600);
+    return service_write_file(f->values.password_file, text, 0600);
 }
 
 static bool format_config_or_fail(const struct config *s, const char *path, char ret[TEXT_MAX])
@@ -212,7 +214,7 @@ static void warn_about_missing_nodes(const struct first_host *f)
                f->has_tls_failure ? "by the name or address in its certificate" : "once it can be reached",
                s->endpoint_count == 1 ? " Set own_node_first = true." : "",
                s->tls_ca[0] || s->tls_by_password || !s->tls ? "" : " Set tls_ca or tls_by_password.");
-    else if (s->endpoint_count == 1)
+    else if (s->endpoint_count == 1 && !s->command_user[0])
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
             "host. A long schema change %s it.%s\n",
@@ -228,13 +230,13 @@ static void warn_about_missing_nodes(const struct first_host *f)
 static int handle_init_failure(const struct first_host *f)
 {
     blocking_set_timeout(f->admin->db, PROBE_TIMEOUT_NS);
-    struct setup_logins logins = setup_compare_logins(f->admin->db, SETUP_USER, SETUP_PASSWORD_FILE);
+    struct setup_logins logins = setup_compare_logins(f->admin->db, f->values.user, f->values.password_file);
 
     if (session_require_reads(f->admin, "cannot read the sidecars' accounts") != CLI_OK ||
         logins.other_password == 0)
         return CLI_FAILED; /* init has printed the reason */
     if (f->made_password && logins.same_password == 0)
-        unlink(SETUP_PASSWORD_FILE);
+        unlink(f->values.password_file);
     return setup_refuse_second_host(f->admin);
 }
 
@@ -289,8 +291,8 @@ static int plan_password(struct plan *plan, struct first_host *f)
 {
     if (dba_has_prepared(f->admin->options))
         return dba_plan(plan, f->admin, f->name);
-    if (!fsio_exists(SETUP_PASSWORD_FILE))
-        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
+    if (!fsio_exists(f->values.password_file))
+        plan_call(plan, make_password, f, "write %s", f->values.password_file);
     return CLI_OK;
 }
 
@@ -312,9 +314,26 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     plan_set_progress(plan, "writing configuration files");
     int r = load_planned_config(f, text);
 
-    if (r == CLI_OK)
+    if (r == CLI_OK && !f->values.command_user[0])
         r = enable_room_verify(f->admin);
     return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(f->admin);
+}
+
+/* A user who may run commands must not get the password of all leases. MySQL allows a name of 32 characters.
+ */
+static void choose_login(struct config *s)
+{
+    strcpy(s->user, SETUP_USER);
+    strcpy(s->password_file, SETUP_PASSWORD_FILE);
+    if (!s->command_user[0])
+        return;
+    if (strlen(s->name) <= 16)
+        format_text(s->user, sizeof s->user, "run_%s", s->name);
+    else
+        format_text(s->user, sizeof s->user, "run_%.8s_%08" PRIx32, s->name,
+                    (uint32_t)hash_bytes(HASH_INIT, s->name, strlen(s->name)));
+    format_text(s->password_file, sizeof s->password_file,
+                SERVICE_CONFIG_DIR "%s" ENDPOINT_COMMAND_PASSWORD_SUFFIX, s->name);
 }
 
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
@@ -328,8 +347,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                            f->name);
     *s = *o->given;
     strcpy(s->name, f->name);
-    strcpy(s->user, SETUP_USER);
-    strcpy(s->password_file, SETUP_PASSWORD_FILE);
+    choose_login(s);
     if (s->controller_unit[0])
         strcpy(s->controller_unit, units->names);
     pid_directory_choose_owner(s->scripts.pid_file, s->scripts.run_as, s->scripts.pid_dir_owner,

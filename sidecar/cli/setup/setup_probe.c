@@ -213,27 +213,28 @@ int setup_refuse_second_host(struct session *admin)
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
-static int verify_is_first_host(struct session *admin)
+static int verify_is_first_host(struct session *admin, const struct config *s)
 {
-    struct setup_logins logins = setup_compare_logins(admin->db, SETUP_USER, SETUP_PASSWORD_FILE);
+    struct setup_logins logins = setup_compare_logins(admin->db, s->user, s->password_file);
     int r =
         session_require_reads(admin, "cannot tell whether another host is enabled, so nothing was changed");
 
     if (r != CLI_OK || logins.total == 0 || admin->options->change_password)
         return r;
     bool has_password =
-        fsio_exists(SETUP_PASSWORD_FILE) && (logins.same_password > 0 || logins.other_password == 0);
+        fsio_exists(s->password_file) && (logins.same_password > 0 || logins.other_password == 0);
 
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r != CLI_OK || has_password)
         return r;
     if (blocking_facts(admin->db)->schema != WORKER_SCHEMA_NONE)
         return setup_refuse_second_host(admin);
-    return output_fail(CLI_FAILED,
-                       "the account " SETUP_USER " exists with a password that this host lacks, but no "
-                       "database galera_lease was seen. Nothing was changed\n"
-                       "if another host has " SETUP_PASSWORD_FILE ", copy it here. Else add "
-                       "--change-password");
+    return output_fail(
+        CLI_FAILED,
+        "the account %s exists with a password that this host lacks, but no database galera_lease "
+        "was seen. Nothing was changed\n"
+        "if another host has %s, copy it here. Else add --change-password",
+        s->user, s->password_file);
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
@@ -293,39 +294,38 @@ static int find_ca(struct session *admin, char *buf, size_t size)
 }
 
 /* Would the sidecars get a short password? One that enable makes is long enough. */
-static bool has_short_password(const struct cli_options *o)
+static bool has_short_password(const struct cli_options *o, const struct config *s)
 {
     char password[ENDPOINT_PASSWORD_MAX + 1];
-    bool is_short = dba_has_prepared(o)
-                        ? !password_tls_is_long_enough(admin_password())
-                        : endpoint_password_read(SETUP_PASSWORD_FILE, password) == ENDPOINT_OK &&
-                              !password_tls_is_long_enough(password);
+    bool is_short = dba_has_prepared(o) ? !password_tls_is_long_enough(admin_password())
+                                        : endpoint_password_read(s->password_file, password) == ENDPOINT_OK &&
+                                              !password_tls_is_long_enough(password);
 
     explicit_bzero(password, sizeof password);
     return is_short;
 }
 
 /* Does an earlier lease use an account that cannot log in from other hosts? Only a flag may widen that. */
-static bool keeps_local_account(struct session *admin)
+static bool keeps_local_account(struct session *admin, const struct config *s)
 {
     const struct cli_options *o = admin->options;
 
     if (o->account_host || o->given->endpoint_count > 0 || dba_has_prepared(o))
         return false;
     _cleanup_(table_freep) struct table *hosts =
-        blocking_query_or_null(admin->db, blocking_dialect(admin->db)->accounts->hosts, SETUP_USER);
+        blocking_query_or_null(admin->db, blocking_dialect(admin->db)->accounts->hosts, s->user);
 
     return hosts && hosts->rows == 1 && table_equals(hosts, 0, 0, "localhost");
 }
 
 /* NULL: the sidecars can verify the servers' own certificates. */
-static const char *why_no_tls_by_password(struct session *admin)
+static const char *why_no_tls_by_password(struct session *admin, const struct config *s)
 {
     if (!password_tls_is_supported())
         return "this host's Connector/C is older than " PASSWORD_TLS_CONNECTOR;
-    if (has_short_password(admin->options))
+    if (has_short_password(admin->options, s))
         return "the sidecars' password has fewer than 32 characters";
-    return keeps_local_account(admin) ? "the sidecars' account may log in only from localhost" : NULL;
+    return keeps_local_account(admin, s) ? "the sidecars' account may log in only from localhost" : NULL;
 }
 
 static int choose_tls_by_password(struct session *admin, struct config *s)
@@ -338,11 +338,11 @@ static int choose_tls_by_password(struct session *admin, struct config *s)
 
     if (r != CLI_OK || strcmp(makes_certificate, "1") != 0)
         return r;
-    const char *obstacle = why_no_tls_by_password(admin);
+    const char *obstacle = why_no_tls_by_password(admin, s);
 
     s->tls_by_password = !obstacle;
     if (!obstacle)
-        strcpy(s->tls_proof_for, SETUP_USER);
+        strcpy(s->tls_proof_for, s->user);
     else
         output_error("warning: the servers' own certificates are not used (tls_by_password): %s", obstacle);
     return session_require_reads(admin, "cannot read the sidecars' accounts, so nothing was changed");
@@ -431,7 +431,7 @@ int setup_probe(struct session *admin, struct config *s, char *ca, size_t size)
             blocking_endpoint(db));
     r = verify_cluster(admin);
     if (r == CLI_OK && !dba_has_prepared(o))
-        r = verify_is_first_host(admin);
+        r = verify_is_first_host(admin, s);
     if (r == CLI_OK)
         r = find_endpoints(admin, s, ca, size);
     if (lists_all_nodes(o))

@@ -10,6 +10,7 @@
 #include "cli/service.h"
 #include "cli/session.h"
 #include "cli/setup/departure.h"
+#include "cli/setup/enable_commands.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan.h"
 #include "cli/setup/service_files.h"
@@ -478,6 +479,8 @@ static int disable(struct session *s, json_t *lines)
     bool changed = false, led = false;
     int r = service_load_config(s, false);
 
+    if (r == CLI_OK && s->config->command_user[0])
+        return disable_commands(s, lines);
     if (r == CLI_OK && o->start_as_before)
         return leave_and_start_as_before(&d, lines);
     /* The loop is finite: the sidecar stops only once, and a refused retirement is not tried again. */

@@ -1,6 +1,7 @@
 /* enable: this host competes for the lease from now on, after each boot, too. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/config_path.h"
@@ -10,6 +11,7 @@
 #include "cli/session.h"
 #include "cli/setup/admin.h"
 #include "cli/setup/adopt.h"
+#include "cli/setup/enable_commands.h"
 #include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_notes.h"
 #include "cli/setup/enable_options.h"
@@ -77,7 +79,7 @@ static int choose_config(struct enable *e)
 {
     struct cli_options *o = &e->options;
     char name[CONFIG_TEXT_MAX], lease[CONFIG_PATH_MAX];
-    int r = enable_options_verify_usage(o);
+    int r = enable_options_verify_usage(o) ?: enable_commands_verify_user(o->given->command_user);
 
     if (r == CLI_OK && o->given->controller_unit[0])
         r = units_read(o, o->given->controller_unit, &e->requested_units);
@@ -96,8 +98,7 @@ static int choose_config(struct enable *e)
             CLI_USAGE,
             "%s: cannot be read: No such file or directory\n"
             "copy it from a host that has the lease %s. For a new lease, name its controller with "
-            "--unit, --command or --promote. A lease that only chooses a host needs --command 'sleep "
-            "infinity'",
+            "--unit, --command or --promote. For cron lines, give --for-commands USER",
             o->config_path, lease);
     if (r == CLI_OK && e->is_first_host && o->given->controller_unit[0])
         r = units_expand_and_verify(o, &e->requested_units);
@@ -515,11 +516,17 @@ static int plan_and_run(struct enable *e, json_t *lines)
 {
     _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
     const struct cli_options *o = &e->options;
+
+    if (o->given->command_user[0]) /* that user reads the configuration and the CA */
+        umask(022);
     int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
                              : service_load_config(e->session, true);
 
     if (r == CLI_OK && !o->reload)
         r = admin_refuse_short_password(e->config);
+    if (r == CLI_OK && e->config->command_user[0])
+        return (e->is_first_host ? CLI_OK : enable_options_plan_init(&plan, &e->admin))
+                   ?: enable_commands(&plan, e->session, e->is_first_host ? &e->first_host : NULL, &e->edit);
     if (r == CLI_OK)
         r = read_and_verify_host(e);
     if (r == CLI_OK)
