@@ -84,13 +84,14 @@ def previous_incarnation(directory, wrapper=()):
     )
     end = time.monotonic() + 10
     try:
-        while not (start_line := re.search(r"^start .*$", trace.read_text() if trace.exists() else "", re.M)):
+        while not (start_line := re.search(r"(?m)^start .*\n", trace.read_text() if trace.exists() else "")):
             assert time.monotonic() < end and process.poll() is None
             time.sleep(0.01)
     finally:
         process.terminate()
         process.wait(30)
-    return re.findall(r"incarnation=(\w+)", start_line[0])
+    # A trace leaves out the zero bytes at the end.
+    return [digits.ljust(32, "0") for digits in re.findall(r"incarnation=(\w+)", start_line[0])]
 
 
 @needs_root
@@ -105,6 +106,9 @@ def test_incarnation_of_another_boot_is_ignored(tmp_path):
     assert previous_incarnation(tmp_path) == []
     first = (tmp_path / "run/incarnation").read_bytes()[-16:].hex()
     assert previous_incarnation(tmp_path) == [first]
+    record = (tmp_path / "run/incarnation").read_bytes()[:-1] + b"\0"  # as 1 of 256 random ones ends
+    (tmp_path / "run/incarnation").write_bytes(record)
+    assert previous_incarnation(tmp_path) == [record[-16:].hex()]
     with_other_boot_id = [
         "unshare",
         "--mount",
