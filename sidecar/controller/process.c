@@ -53,7 +53,7 @@ bool process_format_exit(const char *run_dir, char *ret, size_t size)
 {
     struct tree tree = command_read_start(run_dir).tree;
 
-    for (unsigned i = TREE_MAX; i > 0 && tree.exit == TREE_EXIT_NONE; i--)
+    for (unsigned i = tree_count_parts(run_dir); i > 0 && tree.exit == TREE_EXIT_NONE; i--)
         tree_probe(run_dir, i - 1, &tree);
     if (WIFSIGNALED(tree.status))
         snprintf(ret, size, "killed by signal %d", WTERMSIG(tree.status));

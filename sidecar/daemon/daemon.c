@@ -20,6 +20,7 @@
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
 #include "daemon/sidecar.h"
+#include "database/link/worker.h"
 #include "lease/state/adoption.h"
 #include "optional/files/local.h"
 #include "optional/files/protocol.h"
@@ -186,6 +187,9 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 
     if (!find_and_pin_helpers(sc) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
+    /* Not sooner: beside a thread, the kernel needs 8 ms to make room for the pinned descriptors. */
+    if (sc->ctx.job)
+        worker_begin_init_library();
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
     int r = directories_acquire(c, &lock_fd, &predecessor);
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -123,8 +124,16 @@ uint64_t clocks_left_ns(uint64_t left_ns, const struct clocks_instant *from, con
     return sub_u64(left_ns, clocks_elapsed_fast_ns(from, to));
 }
 
+/* No process outlives its boot, so the first thread that has read the id keeps it for all. */
 int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE])
 {
+    static char kept[CLOCKS_BOOT_ID_SIZE];
+    static atomic_bool is_taken, is_kept;
+
+    if (is_kept) {
+        memcpy(ret_id, kept, sizeof kept);
+        return 0;
+    }
     _cleanup_(closep) int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
     char id[CLOCKS_BOOT_ID_SIZE] = "";
 
@@ -132,6 +141,10 @@ int clocks_boot_id(char ret_id[CLOCKS_BOOT_ID_SIZE])
         return -errno;
     if (read(fd, id, sizeof id - 1) != (ssize_t)sizeof id - 1)
         return -EIO;
+    if (!atomic_exchange(&is_taken, true)) {
+        memcpy(kept, id, sizeof id);
+        is_kept = true;
+    }
     memcpy(ret_id, id, sizeof id);
     return 0;
 }

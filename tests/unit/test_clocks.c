@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "util/clocks.h"
+#include "util/fsio.h"
 
 #define S UINT64_C(1000000000)
 
@@ -114,15 +115,16 @@ static void test_time_left_does_not_underflow(void **state)
         assert_int_equal(clocks_left_ns(rows[i].left, &rows[i].from, &rows[i].to), rows[i].left_then);
 }
 
-static void test_boot_id_is_stable(void **state)
+static void test_boot_id_is_that_of_the_kernel(void **)
 {
-    char a[CLOCKS_BOOT_ID_SIZE], b[CLOCKS_BOOT_ID_SIZE];
+    char kernel[64], id[CLOCKS_BOOT_ID_SIZE];
 
-    (void)state;
-    assert_int_equal(clocks_boot_id(a), 0);
-    assert_int_equal(clocks_boot_id(b), 0);
-    assert_int_equal(strlen(a), 36);
-    assert_string_equal(a, b);
+    assert_int_equal(fsio_read("/proc/sys/kernel/random/boot_id", kernel, sizeof kernel, NULL), 0);
+    kernel[strcspn(kernel, "\n")] = '\0';
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(clocks_boot_id(id), 0);
+        assert_string_equal(id, kernel);
+    }
 }
 
 int main(void)
@@ -134,7 +136,7 @@ int main(void)
         cmocka_unit_test(test_sample_advances_both_clocks),
         cmocka_unit_test(test_elapsed_time_includes_suspend),
         cmocka_unit_test(test_time_left_does_not_underflow),
-        cmocka_unit_test(test_boot_id_is_stable),
+        cmocka_unit_test(test_boot_id_is_that_of_the_kernel),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 #include "controller/proc/tree.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -23,7 +24,8 @@
 #define RETRY_MIN_NS 1000000
 #define RETRY_MAX_NS 100000000
 
-#define WALKS_MAX 8
+#define WALKS_MAX    8
+#define LISTING_SIZE 4096 /* about 100 names */
 
 const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX])
 {
@@ -73,6 +75,26 @@ enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret)
     return tree_probe_path(tree_record_path(run_dir, part, path), ret);
 }
 
+/* Only one read of a directory is safe from a rename. If that is not enough, each part may have a record. */
+unsigned tree_count_parts(const char *run_dir)
+{
+    _cleanup_(closep) int fd = open(run_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    alignas(struct dirent64) char entries[LISTING_SIZE];
+    ssize_t length = fd < 0 ? -1 : getdents64(fd, entries, sizeof entries);
+    uint64_t count = 0;
+
+    for (ssize_t at = 0; at < length;) {
+        const struct dirent64 *entry = (const void *)(entries + at);
+
+        if (starts_with(entry->d_name, RUN_TREE_PREFIX))
+            count = max_u64(count, strtoul(entry->d_name + strlen(RUN_TREE_PREFIX), NULL, 10) + 1);
+        at += entry->d_reclen;
+    }
+    if (length < 0 || getdents64(fd, entries, sizeof entries) != 0)
+        return TREE_MAX;
+    return (unsigned)min_u64(count, TREE_MAX);
+}
+
 /*
  * Walks up the parents of @pid to a supervisor of @tree. Starts again if an ancestor ends during the walk,
  * because its children then have a new parent.
@@ -100,7 +122,7 @@ int tree_find_part(const char *run_dir, pid_t pid)
 {
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++)
+    for (unsigned i = 0, count = tree_count_parts(run_dir); i < count; i++)
         if (tree_probe(run_dir, i, &tree) == TREE_RUNNING && is_below(pid, &tree))
             return (int)i;
     return -1;
@@ -111,7 +133,7 @@ enum tree_state tree_probe_all(const char *run_dir)
     enum tree_state worst = TREE_NONE;
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++)
+    for (unsigned i = 0, count = tree_count_parts(run_dir); i < count; i++)
         worst = (enum tree_state)max_u64(worst, tree_probe(run_dir, i, &tree));
     return worst;
 }
@@ -120,7 +142,7 @@ bool tree_any_lost(const char *run_dir)
 {
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++)
+    for (unsigned i = 0, count = tree_count_parts(run_dir); i < count; i++)
         if (tree_probe(run_dir, i, &tree) == TREE_LOST)
             return true;
     return false;
@@ -142,7 +164,7 @@ void tree_kill_all(const char *run_dir)
 {
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++)
+    for (unsigned i = 0, count = tree_count_parts(run_dir); i < count; i++)
         if (tree_probe(run_dir, i, &tree) == TREE_RUNNING)
             tree_kill(&tree);
 }
@@ -152,7 +174,7 @@ void tree_remove_records(const char *run_dir)
     char path[PATH_MAX];
     struct tree tree;
 
-    for (unsigned i = 0; i < TREE_MAX; i++)
+    for (unsigned i = 0, count = tree_count_parts(run_dir); i < count; i++)
         if (tree_probe_path(tree_record_path(run_dir, i, path), &tree) != TREE_RUNNING)
             unlink(path);
 }

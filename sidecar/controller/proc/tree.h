@@ -52,6 +52,9 @@ const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_M
 enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret_tree);
 enum tree_state tree_probe_path(const char *path, struct tree *ret_tree);
 
+/* No part with this number, or with a higher one, has a record. */
+unsigned tree_count_parts(const char *run_dir);
+
 /* The number of the running tree that has the process @pid. -1: none. */
 int tree_find_part(const char *run_dir, pid_t pid);
 

@@ -116,10 +116,10 @@ static void watch_main(void *userdata)
 void controller_watch_init(struct controller_watch *w)
 {
     w->main_fd = -1;
-    for (unsigned i = 0; i < TREE_MAX; i++) {
+    for (unsigned i = 0; i < TREE_MAX; i++)
         w->trees[i] = (struct watched_tree){.watch = w, .child = CHILD_NONE};
+    for (unsigned i = 0, count = tree_count_parts(w->ctx->config->run_dir); i < count; i++)
         adopt_tree(w, i);
-    }
     loop_set_timer(w->ctx->loop, TIMER_MAIN_PROCESS, 0, watch_main, w);
 }
 

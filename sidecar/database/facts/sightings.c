@@ -134,11 +134,10 @@ static void add_line(struct strbuf *text, const char *name, const struct sightin
 
 void sightings_save(const struct sightings *s, const char *run_dir)
 {
-    static char boot_id[CLOCKS_BOOT_ID_SIZE]; /* only the event loop saves */
-    char buffer[FILE_SIZE];
+    char boot_id[CLOCKS_BOOT_ID_SIZE], buffer[FILE_SIZE];
     struct strbuf text;
 
-    if (!boot_id[0] && clocks_boot_id(boot_id) < 0)
+    if (clocks_boot_id(boot_id) < 0)
         return;
     strbuf_init(&text, buffer, sizeof buffer);
     strbuf_add(&text, "%s", boot_id);

@@ -69,6 +69,17 @@ bool worker_init_library(void)
     return library_init_error == 0;
 }
 
+static void *init_in_thread(void *)
+{
+    worker_init_library();
+    return NULL;
+}
+
+void worker_begin_init_library(void)
+{
+    thread_start_detached(init_in_thread, NULL, STACK_SIZE); /* after a failure, the first worker does it */
+}
+
 static struct worker *destroy(struct worker *worker)
 {
     worker_result_deinit(&worker->result);

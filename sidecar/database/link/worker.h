@@ -141,6 +141,9 @@ struct worker;
 /* Prepares the connector, once; worker_new() does that itself. False: it has failed. */
 bool worker_init_library(void);
 
+/* The same in a thread, beside the caller's other work: it takes 2 ms. The process must end with _exit(). */
+void worker_begin_init_library(void);
+
 /* Starts the thread, without connecting. 0 or -errno; -EAGAIN: too many abandoned workers are stuck. */
 int worker_new(const struct worker_config *config, struct worker **ret_worker);
 

@@ -12,6 +12,7 @@
 #include "controller/proc/cgroup.h"
 #include "controller/proc/pidref.h"
 #include "controller/proc/tree.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/parse.h"
 #include "fixture.h"
@@ -265,6 +266,22 @@ static void test_lost_part_does_not_hide_running_part(void **state)
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_STOPPED);
 }
 
+static void test_no_record_is_beyond_the_count(void **)
+{
+    char dir[512];
+
+    snprintf(dir, sizeof dir, "%s/counted", base_dir);
+    assert_int_equal(tree_count_parts(dir), TREE_MAX); /* it cannot be read */
+    assert_int_equal(fsio_mkdir_p(dir, 0700), 0);
+    assert_int_equal(tree_count_parts(dir), 0);
+    assert_int_equal(fsio_replace(tree_record_path(dir, 11, (char[PATH_MAX]){}), "", 0, 0600, false), 0);
+    assert_int_equal(fsio_replace(tree_record_path(dir, 2, (char[PATH_MAX]){}), "", 0, 0600, false), 0);
+    assert_int_equal(tree_count_parts(dir), 12);
+    for (int i = 0; i < 300; i++)
+        assert_int_equal(fsio_replace(FORMAT(PATH_MAX, "%s/other.%d", dir, i), "", 0, 0600, false), 0);
+    assert_int_equal(tree_count_parts(dir), TREE_MAX);
+}
+
 int tree_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +295,7 @@ int tree_tests(void)
         cmocka_unit_test(test_promote_survives_kill_at_fork_as_root),
         cmocka_unit_test(test_output_does_not_delay_kill),
         cmocka_unit_test(test_lost_part_does_not_hide_running_part),
+        cmocka_unit_test(test_no_record_is_beyond_the_count),
     };
 
     return cmocka_run_group_tests_name("tree", tests, NULL, NULL);
