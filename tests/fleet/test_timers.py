@@ -240,6 +240,30 @@ def test_reload_starts_no_run_before_the_promise(timer):
         assert promise - 0.2 < begin
 
 
+def test_reload_beside_a_hung_sidecar_starts_no_run(timer):
+    """Each of these reloads draws a time that has passed with a chance of a third or more."""
+    lease = timer("hung", "OnCalendar=*:*:0/30\nRandomizedDelaySec=24", job_s=0)
+    lease.period_s = 30
+    read = f"SELECT UNIX_TIMESTAMP(next_at) FROM galera_lease.timer WHERE lease = '{lease.name}'"
+    pid = lease.status(lease.first)["pid"]
+
+    def is_put_off():
+        lease.first.run("systemctl daemon-reload")  # a later draw raises the promise
+        promise = float(lease.sql(read))
+        return promise > time.time() and promise % 30 > 16
+
+    lease.sleep_until(26)
+    wait_for("a late promise", is_put_off, 12, 0.05)
+    lease.sleep_until(9)
+    runs = len(lease.runs())
+    lease.first.run(f"kill -STOP {pid}; timeout 3 sh -c 'while systemctl daemon-reload; do :; done'; sleep 1")
+    try:
+        assert len(lease.runs()) == runs
+    finally:
+        lease.first.run(f"kill -CONT {pid}")
+    wait_for("the promised run", lambda: len(lease.runs()) == runs + 1, 40, 0.5)
+
+
 def test_interval_goes_on_and_a_timer_without_a_next_run_warns(timer):
     lease = timer("interval", "OnUnitActiveSec=8", job_s=0)
     assert "interval.timer should repeat" in lease.wait_warning(lease.second, "condition")["text"]
@@ -278,6 +302,9 @@ def test_results_of_a_job_that_outlasts_its_period(install):
     wait_for("a good run", lambda: status + "0" in get("metrics"), 20, 0.5)
     assert "job-failed" not in lease.warnings(follower) and not lease.events()
     assert "results.service succeeded after 4s" in lease.run(follower, "history").stdout
+    follower.run("rm /run/results.good")
+    alarms = 'galera_lease_alarms_total{lease="results",alarm="job-failed"} 1'
+    wait_for("the alarm's count", lambda: alarms in get("metrics"), 20, 0.5)
 
 
 def test_row_that_comes_late_is_still_used(timer):

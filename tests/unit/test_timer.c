@@ -148,6 +148,16 @@ static void test_only_the_last_promise_beyond_the_deadline_counts(void **)
     assert_int_equal(quiet_with_promise(7, 5000, 200), 500);
 }
 
+static void test_promise_does_not_outlast_a_long_ttl(void **)
+{
+    const struct timer_row row = {.epoch = 7, .covered_ms = 100, .noted_ms = 150, .next_ms = 5000};
+    struct timer_claim claim = {.epoch = 8, .vacant_ms = 500, .ttl_ms = 20000};
+
+    assert_int_equal(timer_quiet_since_ms(&row, &claim), 100);
+    claim.ttl_ms = 60000;
+    assert_int_equal(timer_quiet_since_ms(&row, &claim), 500);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +167,7 @@ int main(void)
         cmocka_unit_test(test_run_that_is_put_off_stays_due),
         cmocka_unit_test(test_times_during_a_run_are_skipped_if_it_defers),
         cmocka_unit_test(test_only_the_last_promise_beyond_the_deadline_counts),
+        cmocka_unit_test(test_promise_does_not_outlast_a_long_ttl),
         cmocka_unit_test(test_calendar_is_that_of_systemd),
         cmocka_unit_test(test_only_the_last_stop_proves_more_than_the_deadline),
     };

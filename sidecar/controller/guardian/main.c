@@ -37,6 +37,7 @@
 #include "controller/proc/cgroup.h"
 #include "controller/proc/pidref.h"
 #include "controller/proc/priority.h"
+#include "controller/reload_sign.h"
 #include "controller/unit.h"
 #include "optional/address/owned.h"
 #include "util/clocks.h"
@@ -55,6 +56,7 @@ struct guardian {
     struct hook_run hook;
     bool quiet; /* this attempt to fence is not logged */
     int wake_fd, notify_fd, parent_fd, signal_fd, timer_fd;
+    int reload_fd; /* negative: the controller has no timer, or this host no inotify instance left */
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
     bool parent_dead, got_stop_signal;
@@ -409,14 +411,15 @@ static void wait_for_event(struct guardian *g, uint64_t until_due_ns)
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
                            {.fd = g->parent_dead ? -1 : g->parent_fd, .events = POLLIN},
                            {.fd = g->signal_fd, .events = POLLIN},
-                           {.fd = g->timer_fd, .events = POLLIN}};
+                           {.fd = g->timer_fd, .events = POLLIN},
+                           {.fd = g->reload_fd, .events = POLLIN}};
     struct itimerspec at = {};
     eventfd_t count;
 
     if (until_due_ns != UINT64_MAX)
         at.it_value = clocks_timespec(max_u64(until_due_ns / 10 * 9, SLEEP_MIN_NS));
     timerfd_settime(g->timer_fd, 0, &at, NULL);
-    if (poll(fds, 4, -1) < 0)
+    if (poll(fds, ARRAY_SIZE(fds), -1) < 0)
         return;
     if (fds[0].revents) {
         eventfd_read(g->wake_fd, &count);
@@ -426,6 +429,8 @@ static void wait_for_event(struct guardian *g, uint64_t until_due_ns)
         g->parent_dead = true;
     if (fds[2].revents)
         read_signal(g);
+    if (fds[4].revents && reload_sign_is_due(g->reload_fd))
+        reload_sign_make(g->page->config.run_dir, atomic_load(&g->page->epoch));
 }
 
 static const char *fence_reason(const struct guardian *g, const struct page_view *view)
@@ -579,6 +584,7 @@ int main(int argc, char *argv[])
                   strerror(errno));
         return 1;
     }
+    g.reload_fd = strstr(g.page->config.unit, ".timer") ? reload_sign_open() : -1;
     g.watchdog = watchdog_start(g.page, g.notify_fd);
     /* Lock our memory (0.3 MB) if we may, so that a fence need not wait for a busy disk. */
     mlockall(MCL_CURRENT);

@@ -1,35 +1,13 @@
 #include "controller/systemd/reload_watch.h"
 
 #include <poll.h>
-#include <stdio.h>
 #include <sys/eventfd.h>
-#include <sys/inotify.h>
-#include <sys/stat.h>
 
+#include "controller/reload_sign.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
 #define STACK_SIZE ((size_t)128 * 1024)
-
-static void make_file(const struct reload_watch *w)
-{
-    mknod(w->path, S_IFREG | 0644, 0);
-}
-
-/* Each reload begins with new directories for the generators (systemd.generator(7)). */
-static bool has_reloaded(int fd)
-{
-    alignas(struct inotify_event) char buffer[4096];
-    ssize_t length = read(fd, buffer, sizeof buffer);
-    const struct inotify_event *e;
-
-    for (ssize_t at = 0; at < length; at += (ssize_t)(sizeof *e + e->len)) {
-        e = (const void *)(buffer + at);
-        if ((e->mask & IN_Q_OVERFLOW) || (e->len > 0 && starts_with(e->name, "generator")))
-            return true;
-    }
-    return false;
-}
 
 static void run(void *userdata)
 {
@@ -37,9 +15,9 @@ static void run(void *userdata)
     struct pollfd fds[] = {{.fd = w->inotify_fd, .events = POLLIN}, {.fd = w->stop_fd, .events = POLLIN}};
 
     while (poll(fds, ARRAY_SIZE(fds), -1) < 0 || fds[1].revents == 0)
-        if (has_reloaded(w->inotify_fd)) {
+        if (reload_sign_is_due(w->inotify_fd)) {
             w->count++;
-            make_file(w);
+            reload_sign_make(w->run_dir, w->epoch);
             eventfd_write(w->event_fd, 1);
         }
 }
@@ -51,16 +29,16 @@ static void close_descriptors(struct reload_watch *w)
     closep(&w->event_fd);
 }
 
-bool reload_watch_open(struct reload_watch *w, const char *path)
+bool reload_watch_open(struct reload_watch *w, const char *run_dir, uint64_t epoch)
 {
     if (w->is_open)
         return true;
-    snprintf(w->path, sizeof w->path, "%s", path);
-    w->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    w->run_dir = run_dir;
+    w->epoch = epoch;
+    w->inotify_fd = reload_sign_open();
     w->stop_fd = eventfd(0, EFD_CLOEXEC);
     w->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    w->is_open = w->stop_fd >= 0 && w->event_fd >= 0 &&
-                 inotify_add_watch(w->inotify_fd, "/run/systemd", IN_CREATE | IN_DELETE) >= 0 &&
+    w->is_open = w->stop_fd >= 0 && w->event_fd >= 0 && w->inotify_fd >= 0 &&
                  thread_start(&w->thread, run, w, STACK_SIZE) == 0;
     if (!w->is_open)
         close_descriptors(w);
@@ -94,7 +72,7 @@ unsigned reload_watch_count(struct reload_watch *w)
 void reload_watch_clear(struct reload_watch *w, unsigned count)
 {
     if (w->count == count)
-        unlink(w->path);
+        reload_sign_remove(w->run_dir, w->epoch);
     if (w->count != count)
-        make_file(w);
+        reload_sign_make(w->run_dir, w->epoch);
 }

@@ -6,6 +6,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "controller/reload_sign.h"
 #include "controller/systemd/timer_gap.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -21,11 +22,9 @@
 
 /* ---------------------------------------------------------------- the blocks */
 
-/* A thread of an earlier epoch may still run, so the names have the epoch. */
-#define RELOAD_NAME(epoch) FORMAT(64, "%" PRIu64 "-reload", epoch)
-
 enum block { BLOCK_NONE, BLOCK_IN_RELOAD, BLOCK_NOW };
 
+/* A thread of an earlier epoch may still run, so the name has the epoch. */
 static const char *block_path(const char *run_dir, uint64_t epoch, const char *job, char ret[PATH_MAX])
 {
     snprintf(ret, PATH_MAX, "%s/" RUN_TIMERS_BLOCKS "/%" PRIu64 "-%016" PRIx64, run_dir, epoch,
@@ -35,7 +34,7 @@ static const char *block_path(const char *run_dir, uint64_t epoch, const char *j
 
 static int set_block(const char *run_dir, uint64_t epoch, const char *job, enum block block)
 {
-    const char *target = block == BLOCK_NOW ? "." : RELOAD_NAME(epoch);
+    const char *target = block == BLOCK_NOW ? "." : RELOAD_SIGN_NAME(epoch);
     char path[PATH_MAX], found[64] = "";
 
     block_path(run_dir, epoch, job, path);
@@ -164,9 +163,7 @@ static struct timer_step step_timer(struct timer_keeper *k, const struct unit_in
     const struct timer_step s = timer_plan_step(&run->plan, &run->covered_ms, &f);
 
     run->next_ms = s.next_ms;
-    if (f.settings.delay_ms != 0 &&
-        !reload_watch_open(&k->reloads, FORMAT(PATH_MAX, "%s/" RUN_TIMERS_BLOCKS "/%s", k->spec->run_dir,
-                                               RELOAD_NAME(k->spec->epoch))))
+    if (f.settings.delay_ms != 0 && !reload_watch_open(&k->reloads, k->spec->run_dir, k->spec->epoch))
         run->next_ms = 0;
     *idle_since_ms = !s.is_idle || !timer_repeats(timer) ? 0 : *idle_since_ms ?: f.now_ms;
     run->is_idle = *idle_since_ms != 0 && f.now_ms >= *idle_since_ms + IDLE_MS;
@@ -322,8 +319,7 @@ int timer_keeper_sleep_ms(const struct timer_keeper *k, int limit_ms)
                    : limit_ms;
 }
 
-/* Nobody would see a reload now. The next keeper of this epoch makes up a trigger that is dropped meanwhile.
- */
+/* Leaves the sign of a reload. The next keeper of this epoch makes up a trigger that is dropped meanwhile. */
 void timer_keeper_close(struct timer_keeper *k)
 {
     if (k->reloads.is_open)

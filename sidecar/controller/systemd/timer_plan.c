@@ -2,7 +2,10 @@
 
 #include "util/macro.h"
 
-/* A block also refuses a start by hand, so it begins only so long before the trigger. */
+/*
+ * A block also refuses a start by hand, so it begins only so long before the trigger. PROMISE_TTL_MAX_MS in
+ * database/sql/timer.c relies on it.
+ */
 #define LEAD_MS   60000
 #define SETTLE_MS 1000 /* from a trigger until the job's conditions are tested */
 

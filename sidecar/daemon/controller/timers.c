@@ -211,7 +211,8 @@ static void note_claim(struct timers *all, const struct lease_command *c)
     bool takes_over = c->note.from == LEASE_FOLLOWER;
 
     all->was_released = takes_over && c->note.reason == LEASE_REASON_FREE;
-    all->claim = (struct timer_claim){.vacant_ms = wall_ms_before(takes_over ? lease_vacant_ns(l) : 0)};
+    all->claim = (struct timer_claim){.vacant_ms = wall_ms_before(takes_over ? lease_vacant_ns(l) : 0),
+                                      .ttl_ms = max_u64(l->watch.ttl_ns, l->watch.held_ttl_ns) / NS_PER_MS};
     if (c->note.from == LEASE_DEMOTING || (takes_over && all_members_are_heard(l)))
         return;
     /* take_table() adds the last start of the server. */

@@ -12,6 +12,8 @@
 enum { NAME, JOB, OUTCOME, EPOCH, STARTED, ENDED, COVERED, STOPPED, NEXT, NOTED, PAUSED };
 
 #define PROMISE_MARGIN_MS 1000
+/* The keeper refuses an early trigger only from a minute before it. A hung sidecar must be fenced by then. */
+#define PROMISE_TTL_MAX_MS 50000
 
 static const char *const outcomes[] = {"none", "running", "ended", "killed", "unknown"};
 
@@ -86,8 +88,8 @@ static bool is_last_word(const struct timer_row *row, uint64_t written_ms, const
 uint64_t timer_quiet_since_ms(const struct timer_row *row, const struct timer_claim *claim)
 {
     bool was_stopped = is_last_word(row, row->stopped_ms, claim);
-    bool was_early =
-        is_last_word(row, row->noted_ms, claim) && row->next_ms > claim->vacant_ms + PROMISE_MARGIN_MS;
+    bool was_early = claim->ttl_ms <= PROMISE_TTL_MAX_MS && is_last_word(row, row->noted_ms, claim) &&
+                     row->next_ms > claim->vacant_ms + PROMISE_MARGIN_MS;
 
     return was_stopped || was_early ? row->covered_ms : max_u64(row->covered_ms, claim->vacant_ms);
 }

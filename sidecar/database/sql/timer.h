@@ -54,6 +54,7 @@ struct timer_claim {
     uint64_t epoch;
     uint64_t vacant_ms; /* no earlier holder can have acted after this time (R4) */
     uint64_t doubt_ms;  /* commits from before this time may be lost; 0: no earlier start can be hidden */
+    uint64_t ttl_ms;    /* how long the last holder could act without a renewal, also by a hold */
 };
 
 /* R37.3: the time after which surely no host has started a run of the timer. */
