@@ -24,6 +24,9 @@ struct time_range {
 
 static const struct time_range timeout_range = {
     LEASE_NS_PER_MS, HOUR_NS, 1, "is not a valid time: write a whole number and ms, s or m, up to an hour"};
+static const struct time_range wait_range = {
+    LEASE_NS_PER_MS, 8760 * HOUR_NS, 1,
+    "is not a valid time: write a whole number and ms, s, m or h, up to 8760h"};
 static const struct time_range interval_range = {
     100 * LEASE_NS_PER_MS, HOUR_NS, 1,
     "is not a valid time: write a whole number and ms, s or m, from 100ms to 1h"};
@@ -364,7 +367,8 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     switch (f->store) {
     case STORE_TRUE:
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
-    case STORE_TIME: return store_time(v, f, f->range, text, field);
+    case STORE_TIME: /* the command that holds the lease may run for days */
+        return store_time(v, f, is_timeout(f) && v->run == verb_run ? &wait_range : f->range, text, field);
     case STORE_PATH: return store_path(v, f, text, field);
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:

@@ -123,6 +123,7 @@ def test_wait_is_given_up_only_to_a_holder_that_lives(hosts):
         assert time.monotonic() - began >= 1
     os.kill(sidecar_of(holder), signal.SIGKILL)
     assert finish(start(two, "echo", "ran", flags=["--no-wait"]))[:2] == (0, "ran\n")
+    assert finish(start(two, "echo", "ran", flags=["--timeout", "36h"]))[:2] == (0, "ran\n")
 
 
 def test_waiting_hosts_are_served_in_their_order(hosts, tmp_path):
