@@ -63,6 +63,8 @@ def test_idle_lease_is_no_outage(hosts):
         assert listed(one)["for_commands"] and not listed(one)["members"] and not warnings(one)
         found = json.loads(one.cli("check", "--json", inside=True).stdout)["findings"]
         assert [f["level"] for f in found if f["topic"] in ("members", "host")] == ["OK"], found
+        status = one.cli("status")
+        assert (status.returncode, status.stderr) == (0, "") and "No command" in status.stdout
         assert finish(start(one, "true"))[0] == 0
     assert [one.cli(*verb).returncode for verb in (["stop", "--reason", "x"], ["start"])] == [0, 0]
     assert "has no daemon" in one.cli("run").stderr

@@ -382,15 +382,19 @@ static const struct rows_member *find_member(const struct listing *l, const char
     return NULL;
 }
 
-static int show_member_status(const struct cli_options *o, const char *member, const struct listing *l)
+static int show_member_status(const struct cli_options *o, const char *member, const struct listing *l,
+                              bool is_idle)
 {
     const struct rows_member *m = find_member(l, member);
+    const char *role = m ? m->role : "unknown";
     char comment[STATUS_TEXT_MAX] = "This member has never been seen.";
 
-    if (m)
+    if (is_idle)
+        strcpy(comment, "No command of this lease runs on this host.");
+    else if (m)
         listing_format_comment(l, m, comment, sizeof comment);
     json_auto_t *s = json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:o}", "source", "database", "lease",
-                               l->lease, "member", member, "role", m ? m->role : "unknown", "epoch",
+                               l->lease, "member", member, "role", is_idle ? "idle" : role, "epoch",
                                (json_int_t)(m ? listing_member_epoch(l, m) : l->row->version.epoch), "holder",
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
                                comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
@@ -398,10 +402,20 @@ static int show_member_status(const struct cli_options *o, const char *member, c
 
     status.fresh = true;
     view_json_add_report(s, l->report, REPORT_FINDINGS_MAX);
-    return s && print_text_or_json(o, &status, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
+    if (!s || print_text_or_json(o, &status, s) != 0)
+        return CLI_FAILED;
+    return is_idle ? CLI_OK : CLI_NO_LEADER;
 }
 
-static int show_database_status(struct session *s)
+/* R38.10: between its runs, a lease for commands has no sidecar. */
+static bool is_idle_here(const struct listing *l, const char *member)
+{
+    return l->facts->summary->is_for_commands &&
+           (l->row->state == LEASE_ROW_FREE || strcmp(l->row->holder, member) != 0);
+}
+
+/* @has_none: this host surely runs no sidecar. */
+static int show_database_status(struct session *s, bool has_none)
 {
     static struct lease_rows_report report;
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
@@ -411,8 +425,10 @@ static int show_database_status(struct session *s)
         return r;
     struct listing listing = lease_rows_listing(&rows, s->config);
 
+    listing.facts = &report.facts;
     listing.report = &report.report;
-    return show_member_status(s->options, s->config->member, &listing);
+    return show_member_status(s->options, s->config->member, &listing,
+                              has_none && is_idle_here(&listing, s->config->member));
 }
 
 int verb_status(struct session *s)
@@ -435,9 +451,10 @@ int verb_status(struct session *s)
                      " cannot be read, so it is unknown whether a sidecar runs on this host; "
                      "asking the database",
                      c->run_dir);
-        r = show_database_status(s);
+        r = show_database_status(s, false);
         return r == CLI_NO_LEADER ? CLI_FAILED : r;
     }
-    output_error("no sidecar of lease %s runs on this host; asking the database", c->name);
-    return show_database_status(s);
+    if (!config_driver(c)->starts_once)
+        output_error("no sidecar of lease %s runs on this host; asking the database", c->name);
+    return show_database_status(s, true);
 }
