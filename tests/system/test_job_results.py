@@ -53,6 +53,18 @@ def test_failed_job_warns_until_its_next_good_run(hosts, tmp_path):
         sink.end()
 
 
+def test_running_command_shows_the_results_of_the_others(hosts):
+    one, two = hosts
+    assert finish(start(two, "false"))[0] == 1
+    start_ticker(one)
+
+    def codes():
+        status = json.loads(one.cli("status", "--json").stdout)
+        return status["source"] == "sidecar" and [found["code"] for found in status["warnings"]]
+
+    wait_for("the warning", lambda: codes() == ["job-failed"], 10)
+
+
 def test_idle_lease_is_no_outage(hosts):
     one = hosts[0]
     one.options["command_user"] = "root"

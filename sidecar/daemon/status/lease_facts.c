@@ -80,7 +80,8 @@ static void query_crashes_if_due(struct known_facts *k, const struct lease_repor
 
 static bool has_jobs(const struct known_facts *k)
 {
-    return config_has_timer(k->ctx->config) && client_schema_age(k->ctx->client) == SCHEMA_AGE_CURRENT;
+    return (k->ctx->job || config_has_timer(k->ctx->config)) &&
+           client_schema_age(k->ctx->client) == SCHEMA_AGE_CURRENT;
 }
 
 static void record_jobs(const struct client_answer *a, void *userdata)

@@ -203,7 +203,7 @@ function jobRow(s, j) {
   return ["tr", { role: "row" }, cell("short", badge(kind, label)),
     ["th", { role: "rowheader", scope: "row" }, j.job], cell("comment", j.text),
     labelled("on", "short", j.member), labelled("began", "short", time(j.started_at)),
-    labelled("next", "short", j.running_on ? `runs on ${j.running_on}` : time(j.next_at))];
+    labelled("next", "short", j.running_on ? `now, on ${j.running_on}` : time(j.next_at))];
 }
 
 function showJobs(s) {
