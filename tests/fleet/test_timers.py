@@ -300,7 +300,8 @@ def test_results_of_a_job_that_outlasts_its_period(install):
     lease.wait_roles()
     lease.run(follower, f"switchover --to {follower.name} --after-job --timeout 60s")
     wait_for("a good run", lambda: status + "0" in get("metrics"), 20, 0.5)
-    assert "job-failed" not in lease.warnings(follower) and not lease.events()
+    assert "job-failed" not in lease.warnings(follower)
+    assert {what for what, _, _ in lease.events()} <= {"job-missed"}  # a second may begin during the move
     assert "results.service succeeded after 4s" in lease.run(follower, "history").stdout
     follower.run("rm /run/results.good")
     alarms = 'galera_lease_alarms_total{lease="results",alarm="job-failed"} 1'
