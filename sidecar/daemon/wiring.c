@@ -32,7 +32,7 @@ void wiring_connect(struct sidecar *sc)
     WIRE(late_fence, &sc->guardian, &sc->history, &sc->notifications);
     WIRE(packages, &sc->guardian);
     WIRE(job_results, &sc->runs);
-    WIRE(timers, &sc->history, &sc->job_results, &sc->notifications);
+    WIRE(timers, &sc->guardian, &sc->history, &sc->job_results, &sc->notifications);
     WIRE(unit_watch, &sc->packages, &sc->shutdown, &sc->timers);
     WIRE(monitors, &sc->unit_watch);
     WIRE(escapes, &sc->controller);

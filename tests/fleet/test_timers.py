@@ -264,6 +264,21 @@ def test_reload_beside_a_hung_sidecar_starts_no_run(timer):
     wait_for("the promised run", lambda: len(lease.runs()) == runs + 1, 40, 0.5)
 
 
+def test_guardian_without_inotify_ends_the_promise(timer):
+    """Without a random delay the sidecar opens no such watch, so only the guardian's failure counts."""
+    lease = timer("blind", "OnCalendar=yearly")
+    read = f"SELECT next_at IS NOT NULL FROM galera_lease.timer WHERE lease = '{lease.name}'"
+    wait_for("a promise", lambda: lease.sql(read).strip() == "1", 10, 0.2)
+    drop_in = "[Service]\nSystemCallFilter=~inotify_init1\nSystemCallErrorNumber=EMFILE\n"
+    write(lease.second, f"etc/systemd/system/galera-lease@{lease.name}.service.d/zz.conf", drop_in)
+    lease.second.run(f"systemctl daemon-reload; systemctl restart {lease.sidecar}")
+    switchover(lease, lease.wait_roles()[0])
+    lease.wait_role(lease.second, "leader")
+    time.sleep(3)
+    assert lease.sql(read).strip() == "0"
+    assert "cannot watch for a daemon-reload" in lease.second.run(f"journalctl -u {lease.sidecar}").stdout
+
+
 def test_interval_goes_on_and_a_timer_without_a_next_run_warns(timer):
     lease = timer("interval", "OnUnitActiveSec=8", job_s=0)
     assert "interval.timer should repeat" in lease.wait_warning(lease.second, "condition")["text"]

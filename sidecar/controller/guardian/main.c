@@ -56,7 +56,7 @@ struct guardian {
     struct hook_run hook;
     bool quiet; /* this attempt to fence is not logged */
     int wake_fd, notify_fd, parent_fd, signal_fd, timer_fd;
-    int reload_fd; /* negative: the controller has no timer, or this host no inotify instance left */
+    int reload_fd; /* negative: it watches for no daemon-reload */
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
     bool parent_dead, got_stop_signal;
@@ -518,6 +518,21 @@ static int open_signals(void)
     return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+static void watch_reloads(struct guardian *g)
+{
+    bool has_timer = strstr(g->page->config.unit, ".timer") != NULL;
+
+    g->reload_fd = has_timer ? reload_sign_open() : -1;
+    g->page->misses_reloads = has_timer && g->reload_fd < 0;
+    if (g->page->misses_reloads)
+        log_warning(
+            "guardian",
+            "The guardian cannot watch for a daemon-reload. If this host is lost while it leads, a run "
+            "that was put off is not made up",
+            "Raise fs.inotify.max_user_instances, and restart the sidecar", "lease=%s error=\"%s\"",
+            g->page->config.lease, strerror(-g->reload_fd));
+}
+
 /* Closes other inherited descriptors, so that the sidecar's connections do not outlive it. */
 static void close_inherited_fds(char *const given[5])
 {
@@ -584,7 +599,7 @@ int main(int argc, char *argv[])
                   strerror(errno));
         return 1;
     }
-    g.reload_fd = strstr(g.page->config.unit, ".timer") ? reload_sign_open() : -1;
+    watch_reloads(&g);
     g.watchdog = watchdog_start(g.page, g.notify_fd);
     /* Lock our memory (0.3 MB) if we may, so that a fence need not wait for a busy disk. */
     mlockall(MCL_CURRENT);

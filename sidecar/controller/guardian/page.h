@@ -108,6 +108,8 @@ struct page {
     _Atomic uint64_t watchdog;
     /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
     _Atomic uint32_t watchdog_driver, watchdog_min_timeout_s;
+    /* The guardian cannot make the sign of a daemon-reload (R37.8); changed by the guardian only. */
+    atomic_bool misses_reloads;
     /* The sidecar has confirmed that nothing of an earlier start runs. */
     atomic_bool stop_confirmed;
     /*

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "daemon/controller/guardian.h"
 #include "daemon/controller/job_results.h"
 #include "daemon/history.h"
 #include "daemon/status/condition.h"
@@ -159,12 +160,18 @@ static void update_condition(struct timers *all)
     condition_clear(all->ctx, CONDITION_TIMER_IDLE);
 }
 
+/* R37.8: if we hang, only the guardian keeps the promise. */
+static uint64_t promise_ms(const struct timers *all, const struct timer *t)
+{
+    return t->seen.is_idle || guardian_page(all->uses.guardian)->misses_reloads ? 0 : t->seen.next_ms;
+}
+
 static void record(struct timers *all, struct timer *t)
 {
     const struct timer_row before = t->row;
 
     apply_run(all, t, &t->seen);
-    t->row.next_ms = t->seen.is_idle ? 0 : t->seen.next_ms;
+    t->row.next_ms = promise_ms(all, t);
     job_results_observe(all->uses.results, t->seen.job, &t->seen.result);
     if (before.epoch != all->claim.epoch || before.outcome != t->row.outcome ||
         before.started_ms != t->row.started_ms || before.covered_ms != t->row.covered_ms ||
@@ -541,6 +548,9 @@ void timers_tick(struct timers *all)
     if (all->phase == TIMERS_RECORDING && (timers_job_runs(all) || clocks_wall_ms() < all->pause_ms) &&
         client_schema_age(all->ctx->client) == SCHEMA_AGE_CURRENT)
         queue_read(all);
+    TIMERS_FOREACH (t, all) /* the guardian may have been replaced */
+        if (all->phase == TIMERS_RECORDING && t->seen.name[0] && t->row.next_ms != promise_ms(all, t))
+            record(all, t);
     job_results_tick(all->uses.results);
     send_rows(all);
 }

@@ -33,6 +33,7 @@ enum timers_phase {
 struct timers {
     struct context *ctx;
     struct {
+        const struct guardian_link *guardian;
         struct history *history;
         struct job_results *results;
         struct notifications *notifications;
