@@ -2,8 +2,6 @@
 
 import collections
 import contextlib
-import pathlib
-import tempfile
 from typing import NamedTuple
 
 from database.installed_schema import drop_schema
@@ -32,22 +30,21 @@ def new_lease(lab, directory, root, add, count):
     lab.repair()
     directory.mkdir()
     group = Group(lab, directory, f"{directory.name}.{lab.tag}")
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
-        options = {"ttl": f"{TTL_S}s", "restarts": 3, "libexec_dir": str(root / PREFIX)}
-        for number in range(count):
-            member = add(group, number % 3 + 1, name=f"m{number + 1}", **options)
-            del member.options["check_interval"]
-            member.binary, member.run = root / "usr/local/bin/galera-lease", pathlib.Path(memory, member.name)
-            member.hook = dict.fromkeys(member.hook, str(root / PREFIX / "hooks/process"))
-            member.derived_times, member.trace = True, None
-            member.write_config()
+    options = {"ttl": f"{TTL_S}s", "restarts": 3, "libexec_dir": str(root / PREFIX)}
+    for number in range(count):
+        member = add(group, number % 3 + 1, name=f"m{number + 1}", **options)
+        del member.options["check_interval"]
+        member.binary = root / "usr/local/bin/galera-lease"
+        member.hook = dict.fromkeys(member.hook, str(root / PREFIX / "hooks/process"))
+        member.derived_times, member.trace = True, None
+        member.write_config()
+    drop_schema(lab.nodes[0])
+    run_init(group.members[0])
+    try:
+        yield group
+    finally:
+        group.end()
         drop_schema(lab.nodes[0])
-        run_init(group.members[0])
-        try:
-            yield group
-        finally:
-            group.end()
-            drop_schema(lab.nodes[0])
 
 
 def compare(lab, directory, measure, add=Group.add, count=3):

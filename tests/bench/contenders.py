@@ -16,11 +16,9 @@ nodes, or on the hosts without a node that the caller gives. Each class offers:
 import contextlib
 import json
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
-import tempfile
 import time
 
 from members.member_steps import use_controller_command
@@ -36,14 +34,12 @@ class GaleraLease:
     def __init__(self, lab, directory, hosts=None):
         self.lab = lab
         self.group = Group(lab, directory, f"{directory.name}.{lab.tag}")
-        self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             options = {"ttl": f"{TTL_S}s"} | self.options
             add, where = (self.group.add_on, hosts[index - 1]) if hosts else (self.group.add, index)
             member = add(where, **options)
             member.options.pop("check_interval")  # use the default
             member.derived_times = True
-            member.run = pathlib.Path(self.memory.name, member.name)
             use_controller_command(member)  # as enable --command does
         for member in self.group.members:
             member.trace = None
@@ -104,7 +100,6 @@ class GaleraLease:
         self.group.end()
         self.observer.stop()
         self.group.kill_leftovers()
-        self.memory.cleanup()
 
 
 class QuickGaleraLease(GaleraLease):

@@ -1,10 +1,8 @@
 """One command under a lease, against `etcdctl lock` on the same hosts and disk."""
 
 import concurrent.futures
-import pathlib
 import statistics
 import subprocess
-import tempfile
 import time
 
 import pytest
@@ -64,17 +62,8 @@ def measure(products):
             row_with_aim(f"a command {what}, against etcdctl", [a / b for a, b in rounds], "times", aim)
 
 
-@pytest.fixture
-def callers(group):
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
-        for member in add_hosts(group, 3):
-            member.run = pathlib.Path(memory, member.name)
-            member.write_config()
-        yield [wrapper(member) for member in group.members]
-
-
-def test_command_against_etcdctl(lab, callers, tmp_path_factory):
-    products = {"galera-lease": callers}
+def test_command_against_etcdctl(lab, group, tmp_path_factory):
+    products = {"galera-lease": [wrapper(member) for member in add_hosts(group, 3)]}
     in_turn(products["galera-lease"])
     if SHORT:  # the short run does not need etcd
         return measure(products)

@@ -7,7 +7,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import tempfile
 import time
 
 import pytest
@@ -61,13 +60,6 @@ def last_log_time(member, pattern):
     return datetime.datetime.fromisoformat(stamp).timestamp()
 
 
-@pytest.fixture
-def tmpfs_dir():
-    """A run_dir in memory, like /run on a real host. Its files must not wait for a busy disk."""
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
-        yield pathlib.Path(directory)
-
-
 def parent_of(pid):
     return int(re.search(r"^PPid:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text(), re.M)[1])
 
@@ -98,10 +90,9 @@ def test_processes_that_stop_the_controller_have_priority(group):
 
 @pytest.mark.slice
 @pytest.mark.alone
-def test_stop_stays_fast_on_busy_host(tmpfs_dir, group, request):
+def test_stop_stays_fast_on_busy_host(group, request):
     """A scan of all processes takes minutes here, and no member can lead meanwhile."""
     m = group.add(1, ttl="20s")
-    m.run = tmpfs_dir
     group.init().start()
     group.wait_leader()
     wait_for("a controller", m.starts, 5)

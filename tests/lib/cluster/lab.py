@@ -28,6 +28,7 @@ NO_UUID = "00000000-0000-0000-0000-000000000000"
 MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 GRANT_TABLES = "global_priv", "roles_mapping", "db", "tables_priv", "columns_priv", "procs_priv", "proc"
 SYNC_WAIT = "SET SESSION wsrep_sync_wait = 1"
+MEMORY = pathlib.Path("/dev/shm")
 START_NICE = 10  # nice value of a node until it is synced
 APPLIERS = 1, 1, 4  # of each node. Some faults of the server need one applier, and others several
 TUNED_TIMEOUTS = (
@@ -324,6 +325,7 @@ class Lab:
         self.net = os.getpid() % 250 + 1
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix=f"gl-lab-{self.tag}-"))
         self.dir.chmod(0o755)
+        self.memory = MEMORY / self.dir.name  # for what a host has in /run
         self.switch = f"gl{self.tag}n0"  # the namespace of the bridge
         self.nodes = [Node(self, i) for i in (1, 2, 3)]
 
@@ -522,7 +524,12 @@ class Lab:
                     pass
             sh("ip", "netns", "del", node.ns, check=False)
         sh("ip", "netns", "del", self.switch, check=False)
-        shutil.rmtree(self.dir, ignore_errors=True)
+        remove_files(self.dir)
+
+
+def remove_files(lab_dir):
+    for directory in (MEMORY / lab_dir.name, lab_dir):
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 def clean_stale():
@@ -538,4 +545,4 @@ def clean_stale():
                 sh("ip", "netns", "del", name, check=False)
     for directory in pathlib.Path(tempfile.gettempdir()).glob("gl-lab-[0-9]*-*"):
         if not os.path.exists(f"/proc/{directory.name.split('-')[2]}"):
-            shutil.rmtree(directory, ignore_errors=True)
+            remove_files(directory)

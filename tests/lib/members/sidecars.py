@@ -6,6 +6,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import tempfile
 import time
 
 from database.accounts import let_root_serve
@@ -89,7 +90,7 @@ class Sidecar:
         self.dir = group.dir / (directory or self.name)
         self.dir.mkdir()
         self.state = self.dir / "state"
-        self.run = self.dir / "run"
+        self.run = group.memory / self.dir.name
         self.log = self.dir / "log"
         self.ticks = self.dir / "ticks"
         self.trace = self.dir / "trace"  # None: no trace
@@ -268,6 +269,10 @@ class Group:
     def __init__(self, lab, directory, lease):
         self.lab = lab
         self.dir = directory
+        # The loop writes to run_dir itself, because that is memory on a host. On a disk it would stall.
+        lab.memory.mkdir(exist_ok=True)
+        self.memory = pathlib.Path(tempfile.mkdtemp(dir=lab.memory))
+        self.memory.chmod(0o755)
         self.lease = lease
         self.sabotage = None  # called with each member before it starts
         (directory / "password").write_text("secret\n")
@@ -336,16 +341,19 @@ class Group:
                 cmdline = (process / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace")
             except OSError:
                 continue
-            if f"{self.dir}/" in cmdline or self._is_guardian(process, cmdline):
+            if self._names_own_file(cmdline) or self._is_guardian(process, cmdline):
                 found.append((int(pid), cmdline.strip()))
         return found
+
+    def _names_own_file(self, text):
+        return f"{self.dir}/" in text or f"{self.memory}/" in text
 
     def _is_guardian(self, process, cmdline):
         """A guardian's arguments are only numbers, so identify it by the group's lock that it holds."""
         if "galera-lease-guardian" not in cmdline:
             return False
         try:
-            return any(str(fd.readlink()).startswith(f"{self.dir}/") for fd in (process / "fd").iterdir())
+            return any(self._names_own_file(str(fd.readlink())) for fd in (process / "fd").iterdir())
         except OSError:
             return False  # it has just ended
 
