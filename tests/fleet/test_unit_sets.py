@@ -161,15 +161,14 @@ def test_start_leaves_stopped_service_stopped(install, relation):
 
 @pytest.mark.slice
 def test_crash_loop_is_reported_with_exit_status(install):
-    lease = install(
-        Shape(
-            "flaky",
-            ["flaky.service"],
-            {"flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"},
-        )
-    )
+    """The crashes begin after enable, which fails if the unit ends while it watches."""
+    script = f"until test -e /run/flaky.crash; do sleep 0.1; done; {WORK} flaky.main 0 2; exit 42"
+    unit = f"[Service]\nExecStart=/bin/sh -c '{script}'\n"
+    lease = install(Shape("flaky", ["flaky.service"], {"flaky.service": unit}))
     lease.enable()
     lease.join()
+    for machine in lease.machines:
+        machine.run("touch /run/flaky.crash")
 
     def reports(machine, verb):
         done = lease.run(machine, verb, check=False)
