@@ -212,7 +212,7 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     m.command = str(fork_script)
     m.run.mkdir()
     m.write_config()
-    subprocess.run(["chown", "-R", f"{uid}:{uid}", str(m.dir), str(group.dir / "m1-password")], check=True)
+    m.give_files_to(f"{uid}:{uid}", group.dir / "m1-password")
     wrapper = group.dir / "limited"
     wrapper.write_text(
         f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit "

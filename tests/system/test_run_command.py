@@ -60,7 +60,7 @@ def test_signals_reach_the_command_or_end_the_wait(hosts):
 
 def test_it_works_as_process_1_and_without_root(hosts, tmp_path):
     one = hosts[0]
-    subprocess.run(["chown", "-R", "nobody", one.dir, one.group.dir / "password"], check=True)
+    one.give_files_to("nobody", one.group.dir / "password")
     one.prefix = ["unshare", "--pid", "--fork", "--mount-proc", *NOBODY]
     script = "trap 'exit 5' TERM; (sleep 0.1 &); sleep 1; id -un; ps -e -o stat= | grep -c Z; sleep 60 & wait"
     process = start(one, "sh", "-c", script)

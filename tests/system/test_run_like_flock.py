@@ -5,7 +5,6 @@ import os
 import pathlib
 import pty
 import signal
-import subprocess
 
 import pytest
 from members.commands import finish, launch, wrapper
@@ -47,7 +46,7 @@ def test_scripts_see_no_difference(wrappers):
 
 def test_directory_that_the_user_may_not_enter(hosts, tmp_path):
     one = hosts[0]
-    subprocess.run(["chown", "-R", "nobody", one.dir, one.group.dir / "password"], check=True)
+    one.give_files_to("nobody", one.group.dir / "password")
     one.prefix = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
     (tmp_path / "closed").mkdir(0o700)
     done = finish(launch([*wrapper(one), "readlink", "/proc/self/cwd"], cwd=tmp_path / "closed"))

@@ -90,7 +90,8 @@ class Sidecar:
         self.dir = group.dir / (directory or self.name)
         self.dir.mkdir()
         self.state = self.dir / "state"
-        self.run = group.memory / self.dir.name
+        self.run = group.memory / self.dir.name / "run"
+        self.run.parent.mkdir(exist_ok=True)
         self.log = self.dir / "log"
         self.ticks = self.dir / "ticks"
         self.trace = self.dir / "trace"  # None: no trace
@@ -143,6 +144,9 @@ class Sidecar:
         lines.append(f"endpoints = ({', '.join(json.dumps(e) for e in endpoints)});")
         self.config = self.dir / "config"
         self.config.write_text("\n".join(lines) + "\n")
+
+    def give_files_to(self, owner, password_file):
+        subprocess.run(["chown", "-R", owner, self.dir, self.run.parent, password_file], check=True)
 
     def start(self):
         if self.group.sabotage:
