@@ -190,18 +190,18 @@ def test_new_lease_leaves_half_of_the_connections(group, server, member):
     shutil.copy(group.dir / "password", host.dir / "etc")
     (host.dir / "etc/password").chmod(0o600)
 
-    server.query("SET GLOBAL max_connections = 23")
+    server.query("SET GLOBAL max_connections = 19")
     for more in (), ("--dry-run",):
         code, output = enable(host, *flags, *more, lease="second")
-        assert code == 1 and "need 12 connections" in output and "max_connections (23)" in output, output
+        assert code == 1 and "need 10 connections" in output and "max_connections (19)" in output, output
     assert server.query("SELECT name FROM galera_lease.lease") == ((group.lease,),)
     assert [file.name for file in (host.dir / "etc").iterdir()] == ["password"]
     server.query(re.search(r"SET GLOBAL max_connections = \d+", output)[0])
     assert enable(host, *flags, "--dry-run", lease="second")[0] == 0
-    server.query("SET GLOBAL max_connections = 24")
+    server.query("SET GLOBAL max_connections = 20")
     assert enable(host, *flags, "--dry-run", lease="second")[0] == 0
 
-    server.query("SET GLOBAL max_connections = 11")
+    server.query("SET GLOBAL max_connections = 10")
     code, output = enable(host, *flags, "--dry-run")  # it joins
     assert code == 0, output
     assert "over half of its max_connections (11)" in member.cli("check").stdout

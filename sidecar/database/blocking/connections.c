@@ -7,7 +7,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define PER_LEASE  3 /* on each node: for pulses and rehearsals */
+#define PER_LEASE  2 /* on each node: one for pulses, and one for synced files or a rehearsal */
 #define PER_MEMBER 3 /* two on its first endpoint, and a spare one on its second */
 
 /* Without PROCESS, an account sees only its own connections. */

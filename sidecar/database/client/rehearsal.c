@@ -139,10 +139,39 @@ static void record_result(struct rehearsal *r, struct rehearsal_endpoint *e,
         e->retry_ns = retries_soon ? QUICK_RETRY_NS : LOGIN_RETRY_NS;
 }
 
-/* May the connection stay open for the next rehearsal? Not if a real connection may need its slot. */
+/* 0: unknown. A node that we have not logged in to yet counts as set up like that of the lease connection. */
+static uint32_t max_password_errors(const struct rehearsal *r, const struct rehearsal_endpoint *e)
+{
+    const struct worker *lease = r->route->connections[CLIENT_LEASE].worker;
+
+    return e->facts.max_password_errors ?: lease ? worker_facts(lease)->max_password_errors : 0;
+}
+
+/*
+ * How many refused passwords the rehearsals on @e may cause (R36.6). After max_password_errors refusals in a
+ * row, a node blocks the account that all members use. So one less than that is divided among the live
+ * members, who may all try a changed password at once, and then among our endpoints for that node.
+ */
+static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal_endpoint *e)
+{
+    uint32_t endpoints = 1, limit = max_password_errors(r, e);
+
+    if (limit == WORKER_NO_PASSWORD_LIMIT)
+        return limit;
+    if (limit == 0)
+        return UNKNOWN_LIMIT_TRIES;
+    for (size_t i = 0; i < endpoint_count(r); i++)
+        endpoints += same_server(e, &r->endpoints[i]);
+    return (limit - 1) / (r->plan.others_alive + 1) / endpoints;
+}
+
+/*
+ * Only a member that may not log in again keeps the connection for its next rehearsal, and only if no real
+ * connection may need that slot.
+ */
 static bool keeps_connection(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
-    return r->plan.often && !is_covered(r, e) && !e->facts.limits_connections &&
+    return password_tries(r, e) == 0 && r->plan.often && !is_covered(r, e) && !e->facts.limits_connections &&
            !route_stall_any_full(r->route) && worker_connected(e->connection.worker);
 }
 
@@ -243,32 +272,6 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
     if (!r->plan.often)
         return max_u64(LOGIN_INTERVAL_NS, all_ns / 2) + own_share_ns(r, all_ns);
     return is_covered(r, e) ? LOGIN_INTERVAL_NS : CLAIM_INTERVAL_NS;
-}
-
-/* 0: unknown. A node that we have not logged in to yet counts as set up like that of the lease connection. */
-static uint32_t max_password_errors(const struct rehearsal *r, const struct rehearsal_endpoint *e)
-{
-    const struct worker *lease = r->route->connections[CLIENT_LEASE].worker;
-
-    return e->facts.max_password_errors ?: lease ? worker_facts(lease)->max_password_errors : 0;
-}
-
-/*
- * How many refused passwords the rehearsals on @e may cause (R36.6). After max_password_errors refusals in a
- * row, a node blocks the account that all members use. So one less than that is divided among the live
- * members, who may all try a changed password at once, and then among our endpoints for that node.
- */
-static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal_endpoint *e)
-{
-    uint32_t endpoints = 1, limit = max_password_errors(r, e);
-
-    if (limit == WORKER_NO_PASSWORD_LIMIT)
-        return limit;
-    if (limit == 0)
-        return UNKNOWN_LIMIT_TRIES;
-    for (size_t i = 0; i < endpoint_count(r); i++)
-        endpoints += same_server(e, &r->endpoints[i]);
-    return (limit - 1) / (r->plan.others_alive + 1) / endpoints;
 }
 
 static void begin(struct rehearsal *r, size_t index)
