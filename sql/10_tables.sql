@@ -243,6 +243,16 @@ CREATE TABLE IF NOT EXISTS galera_lease.command_mark (
     PRIMARY KEY (lease)
 ) ENGINE = InnoDB;
 
+-- The members that take part in no election (R41). A row needs no row in member: a command has none.
+CREATE TABLE IF NOT EXISTS galera_lease.drain (
+    lease      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    member     VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    drained_at DATETIME(3) NOT NULL,
+    drained_by VARCHAR(255) NOT NULL,
+    reason     VARCHAR(255) NOT NULL,
+    PRIMARY KEY (lease, member)
+) ENGINE = InnoDB;
+
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
     id          BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,

@@ -18,8 +18,8 @@ BEGIN
     DECLARE ignored INT;
     DECLARE CONTINUE HANDLER FOR 1146, 1305, 1318 BEGIN END;
 
-    SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard
-        WHERE FALSE;
+    SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard,
+        galera_lease.drain WHERE FALSE;
     CALL galera_lease.obey_bars();
     CALL galera_lease.move_epoch();
     CALL galera_lease.touch_guard();
@@ -72,7 +72,7 @@ BEGIN
     END IF;
 END$$
 
--- Judges a write by the blocks of the lease row, which the caller has locked (R16, R18).
+-- Judges a write by the blocks of the lease row, which the caller has locked (R16, R18, R41).
 -- A write *takes* the lease if it gives a member a new epoch, or a lease that it did not hold. A renewal does
 -- not. Nor does a resume (R7): it starts nothing, and lets a restarted sidecar stop in order.
 -- Each renewal of a stopped lease files a step_down, unless one is open. So a lost one is filed again.
@@ -85,16 +85,18 @@ PROCEDURE galera_lease.obey_bars(
     SQL SECURITY INVOKER
     COMMENT 'for change_lease'
 BEGIN
-    DECLARE takes, is_stopped, is_reviving, needs_sync BOOLEAN;
+    DECLARE takes, is_holder, is_stopped, is_reviving, needs_sync, is_drained BOOLEAN;
     DECLARE stop_user, stop_text, last_member TEXT;
     DECLARE open_requests INT UNSIGNED;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
-    SELECT new_epoch > epoch OR holder <> member_key OR nonce = UNHEX(REPEAT('0', 32)),
+    SELECT new_epoch > epoch, holder = member_key AND nonce <> UNHEX(REPEAT('0', 32)),
            stopped_at IS NOT NULL, stopped_by, stop_reason, IF(retired_at IS NULL, NULL, retired_by),
            retired_at IS NOT NULL AND reviving AND retired_by = member_key, sync = 1
-        INTO takes, is_stopped, stop_user, stop_text, last_member, is_reviving, needs_sync
+        INTO takes, is_holder, is_stopped, stop_user, stop_text, last_member, is_reviving, needs_sync
         FROM galera_lease.lease WHERE name = lease_key FOR UPDATE;
+    SELECT COUNT(*) INTO is_drained FROM galera_lease.drain WHERE lease = lease_key AND member = member_key;
+    SET takes = takes OR NOT is_holder;
     IF is_stopped AND takes THEN
         CALL galera_lease.fail(
             'galera_lease: the lease is stopped, so no member may lead. To end that: galera-lease start');
@@ -114,6 +116,9 @@ BEGIN
         CALL galera_lease.fail(CONCAT('galera_lease: the lease is retired, so no member may lead: ',
             'the controller may run on ', last_member, ' without it. To end that: galera-lease enable on ',
             last_member));
+    ELSEIF is_drained AND NOT is_holder THEN
+        CALL galera_lease.fail(CONCAT('galera_lease: the lease is closed to ', member_key,
+            ', which is drained. To end that: galera-lease undrain'));
     ELSEIF needs_sync AND takes AND syncs IS NOT TRUE THEN
         CALL galera_lease.fail(
             'galera_lease: the lease is syncing files, so a member without the option sync may not lead');

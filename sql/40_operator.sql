@@ -406,7 +406,7 @@ BEGIN
     DECLARE wait_s DECIMAL(6,1) DEFAULT 0;
     DECLARE ttl, interval_ms INT UNSIGNED DEFAULT 0; -- ms
     DECLARE step_began DATETIME(6);
-    DECLARE own_transaction, holds BOOLEAN;
+    DECLARE own_transaction, holds, is_drained BOOLEAN;
     DECLARE remaining INT;
     DECLARE tries INT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
@@ -425,6 +425,8 @@ BEGIN
     SELECT role, epoch_seen, heartbeat, heartbeat
         INTO member_role, member_epoch, first_heartbeat, last_heartbeat
         FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
+    SELECT COUNT(*) INTO is_drained FROM galera_lease.drain WHERE lease = lease_key AND member = member_key;
+    SET member_role = COALESCE(member_role, IF(is_drained, 'ended', NULL));
     SET error_text = CASE
         WHEN lease_holder IS NULL
             THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
@@ -488,6 +490,7 @@ BEGIN
     IF error_text IS NOT NULL THEN
         CALL galera_lease.fail(CONCAT('galera_lease.forget_member: ', error_text));
     END IF;
+    DELETE FROM galera_lease.drain WHERE lease = lease_key AND member = member_key;
     INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, login)
         VALUES (lease_key, lease_epoch, member_key, 'forgotten',
                 LEFT(CONCAT_WS(': ', USER(), NULLIF(reason, '')), 255), UTC_TIMESTAMP(3),

@@ -382,3 +382,22 @@ SELECT l.name, l.epoch, l.counter, l.nonce, l.holder, l.ttl_ms,
        (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e WHERE e.name = l.name) AS epoch_table,
        l.pulse_ttl_ms, l.mark, l.stopped_at, l.retired_at, l.retired_by, l.reviving, l.sync
 FROM galera_lease.lease l;
+
+-- Internal: the members without which their lease would have no candidate. A candidate is alive, and leads
+-- or could be elected. One that follows another lease moves with that. A command needs no standby.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.last_candidates AS
+SELECT m.lease, m.name FROM galera_lease.member m
+JOIN galera_lease.lease l ON l.name = m.lease AND l.stopped_at IS NULL AND l.retired_at IS NULL
+LEFT JOIN (SELECT MIN(s.lease) AS lease, MIN(s.name) AS first_name, MAX(s.name) AS last_name
+           FROM galera_lease.member_standings s
+           LEFT JOIN galera_lease.drain d ON d.lease = s.lease AND d.member = s.name
+           WHERE d.member IS NULL AND s.standing NOT IN ('ended', 'not seen') AND s.reason <> 'cannot-claim'
+           AND (s.holds OR s.priority > 0 OR s.ready_at >= s.seen_at OR s.reason = 'other-lease')
+           GROUP BY HEX(s.lease)) c ON c.lease = m.lease
+WHERE m.version <> 'run --' AND (c.lease IS NULL OR c.first_name = m.name AND c.last_name = m.name);
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER /* or DEFINER */
+VIEW galera_lease.drains AS
+SELECT lease, member, drained_at, drained_by, reason FROM galera_lease.drain
+ORDER BY lease, member;

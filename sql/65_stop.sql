@@ -9,7 +9,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.check_bar(IN caller TEXT, IN lease_name TEXT, IN member_name TEXT, IN reason TEXT)
     READS SQL DATA
     SQL SECURITY INVOKER
-    COMMENT 'for stop, start, retire and revive'
+    COMMENT 'for stop, start, retire, revive, drain and undrain'
 BEGIN
     DECLARE leases INT UNSIGNED;
     DECLARE error_text TEXT;
@@ -37,7 +37,7 @@ PROCEDURE galera_lease.record_bar(
         IN detail TEXT)
     MODIFIES SQL DATA
     SQL SECURITY INVOKER
-    COMMENT 'writes the history; for stop, start, retire and revive'
+    COMMENT 'for the other procedures: writes the history'
 BEGIN
     DECLARE lease_epoch BIGINT UNSIGNED;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;

@@ -208,6 +208,8 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
     bool could_overwrite = lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
     history_observe_leader(&sc->history);
+    fitness_update_drain(&sc->fitness);
+    fitness_report_if_changed(&sc->fitness); /* before the core learns that it may claim */
     if (turn_take_members(&sc->turn) && members_accept_list(&sc->members, a)) {
         push_and_step(sc, &e);
         if (!could_overwrite && !sc->ctx.is_unlisted &&

@@ -46,6 +46,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_ROGUE_ACKNOWLEDGED] = {"rogue", FINDING_STATE, FINDING_NOTE, "members"},
     [REPORT_ALARMS] = {"alarms", FINDING_WARN, FINDING_WARN, "lease"},
     [REPORT_HOLD] = {"hold", FINDING_STATE, FINDING_NOTE, "lease"},
+    [REPORT_DRAINED] = {"drained", FINDING_STATE, FINDING_NOTE, "members"},
     [REPORT_NOT_SEEN] = {"not-seen", FINDING_WARN, FINDING_WARN, "members"},
     [REPORT_NOT_ELECTED] = {"not-elected", FINDING_WARN, FINDING_WARN, "members"},
     [REPORT_NOT_ELECTED_FOR_SYNC] = {"not-elected", FINDING_WARN, FINDING_WARN, "sync"},

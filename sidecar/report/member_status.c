@@ -67,6 +67,8 @@ bool member_status_lacks_sync(const struct member_context *s, const struct rows_
 
 const char *member_status_why_not(const struct rows_member *m)
 {
+    if (rows_member_is_drained(m))
+        return "It is drained.";
     return m->why_not[0] ? m->why_not : "It was the leader at its last heartbeat.";
 }
 
@@ -85,8 +87,9 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     case 'f':
         /* The member list has its own wording for a normal follower. */
         snprintf(buf, size, "%s%s%s%s%s%s",
-                 rows_member_reason(m) == ROWS_REASON_HELD ? "Accepting heartbeats."
-                                                           : member_status_why_not(m),
+                 rows_member_reason(m) == ROWS_REASON_HELD && !rows_member_is_drained(m)
+                     ? "Accepting heartbeats."
+                     : member_status_why_not(m),
                  m->drift[0] ? " " : "", m->drift, m->differs ? " " : "", m->difference,
                  member_status_start_failed(m) ? " Its last start failed." : "");
         break;

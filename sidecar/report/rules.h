@@ -36,6 +36,7 @@ bool rules_outage_quotes(const struct lease_facts *facts, const struct lease_rep
 
 /* rules_standby.c: would a failover work? */
 void rules_failover(const struct lease_facts *facts, struct lease_report *report);
+void rules_drain(const struct rows_drain *drain, struct lease_report *report);
 void rules_members(const struct lease_facts *facts, struct lease_report *report);
 
 /* rules_changes.c: what an upgrade or a reload has left to do on a live member. */

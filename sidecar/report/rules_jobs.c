@@ -45,4 +45,6 @@ void rules_commands(const struct lease_facts *f, struct lease_report *report)
         waiting += facts_member_is_alive(f, m) && !member_status_is_holder(&f->context, m);
     report_add(report, REPORT_COMMANDS, NULL, NULL, "the lease is for commands, and %s; %zu wait",
                row->state == LEASE_ROW_FREE ? "is free" : FORMAT(128, "%s holds it", row->holder), waiting);
+    for (size_t i = 0; i < f->summary->drain_count; i++)
+        rules_drain(&f->summary->drains[i], report);
 }

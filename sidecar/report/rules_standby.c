@@ -137,6 +137,22 @@ static void add_unready_standby(const struct lease_facts *f, const struct rows_m
                    takeover_describe(answer, best, text));
 }
 
+/* True if a drain keeps a follower from taking over. */
+static bool add_drained_standbys(const struct lease_facts *f, struct lease_report *report)
+{
+    char names[FINDING_TEXT_SIZE / 2] = "";
+
+    FACTS_FOREACH_MEMBER (m, f)
+        if (rows_member_is_drained(m) && !member_status_is_holder(&f->context, m))
+            strbuf_append_item(names, sizeof names, m->member.name);
+    if (names[0])
+        report_add(report, REPORT_NO_FAILOVER, NULL,
+                   "once a drained host may lead again: galera-lease undrain NAME",
+                   "no other member could lead if %s failed, because of the drain of %s",
+                   f->context.row->holder, names);
+    return names[0] != '\0';
+}
+
 void rules_failover(const struct lease_facts *f, struct lease_report *report)
 {
     /* An operator's hold delays the takeover on purpose. So no time limit applies during a hold. */
@@ -147,6 +163,8 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
         return;
     if (has_ready_follower(f, limit_ms))
         add_host_loss_findings(f, limit_ms, report);
+    else if (add_drained_standbys(f, report))
+        return;
     else if (best)
         add_unready_standby(f, best, limit_ms, report);
     else
@@ -176,6 +194,13 @@ static void add_unproven_findings(const struct lease_facts *f, struct lease_repo
 }
 
 /* ---------------------------------------------------------------- one member */
+
+void rules_drain(const struct rows_drain *drain, struct lease_report *report)
+{
+    report_add(report, REPORT_DRAINED, drain->member,
+               FORMAT(128, "when it may lead again: galera-lease undrain %s", drain->member),
+               "drained since %.19s (UTC) by %s: %s", drain->at, drain->by, drain->reason);
+}
 
 static void add_heartbeat_findings(const struct lease_facts *f, const struct rows_member *m,
                                    struct lease_report *report)
@@ -369,6 +394,8 @@ static void compare_with_others(const struct lease_facts *f, const struct rows_m
 void rules_members(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f) {
+        if (rows_member_is_drained(m))
+            rules_drain(&m->drain, report);
         add_heartbeat_findings(f, m, report);
         add_last_start_findings(f, m, report);
         if (m->member.drifted)

@@ -11,6 +11,8 @@ static bool is_silent(const struct takeover_question *q, const struct rows_membe
 /* The table in takeover.h. A member that backs off has priority 0, but says when it could take over. */
 static bool is_eligible(const struct takeover_question *q, const struct rows_member *m)
 {
+    if (rows_member_is_drained(m))
+        return false;
     switch (q->occasion) {
     case OCCASION_AT_ONCE: break;
     case OCCASION_STEP_DOWN:

@@ -108,18 +108,24 @@ static json_t *last_start_json(const struct member_detail *d)
                      failed ? s->log : NULL, "acknowledged", failed && s->acknowledged);
 }
 
+static json_t *drain_json(const struct rows_drain *d)
+{
+    return d->member[0] ? json_pack("{s:s, s:s, s:s}", "at", d->at, "by", d->by, "reason", d->reason)
+                        : json_null();
+}
+
 json_t *view_json_member(const struct member_context *context, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], state[2] = {member_status_state_char(context, m)};
 
     member_status_comment(context, m, comment, sizeof comment);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o, s:o}", "state", state,
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o, s:o, s:o}", "state", state,
                      "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
                      "port", (int)m->port, "epoch", (json_int_t)member_status_epoch(context, m), "seen_ms",
                      (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
                      "starting", member_status_starting(context, m), "takeover_ms",
                      m->has_takeover && state[0] == 'f' ? u64_json(m->takeover_ms) : json_null(),
-                     "last_start", last_start_json(&m->detail));
+                     "last_start", last_start_json(&m->detail), "drained", drain_json(&m->drain));
 }
 
 static json_t *endpoints_json(const struct view *v)

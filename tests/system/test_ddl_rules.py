@@ -54,6 +54,8 @@ NOT_COMMITTED = (
     "database/sql/restore_sql.h: UPDATE galera_lease.lease SET dump_mark = 1 WHERE",
     # No write, but a pattern for the process list.
     "database/sql/restore_sql.h: INSERT INTO `",
+    # Only after a refusal. It is the write of undrain.
+    "drain: DELETE FROM galera_lease.drain",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.

@@ -19,6 +19,7 @@
 #define FIRST_ANSWER_NS (10 * NS_PER_S)
 #define LEAST_WAIT_NS   NS_PER_S         /* for the first answer, and for the holder to take our key */
 #define LASTING_NS      (3 * NS_PER_S)   /* a local failure that lasts so long ends the wait */
+#define DRAINED_NS      (10 * NS_PER_S)  /* ... but another host may take the key that we must leave */
 #define NODE_LASTING_NS (120 * NS_PER_S) /* ... but the host's own database node may be restarting */
 
 [[gnu::format(printf, 2, 3)]] static void fail(struct turn *t, const char *message, ...)
@@ -192,15 +193,23 @@ static bool is_unable(const struct lease *l)
            status == LEASE_STATUS_CANNOT_CLAIM || l->guardian.deaths > 1;
 }
 
+static bool is_held_by_live_run(const struct turn *t)
+{
+    const struct lease *l = t->ctx->lease;
+
+    return l->row.state != LEASE_ROW_FREE && l->now.slow_ns - l->watch.since_slow_ns < l->watch.ttl_ns;
+}
+
 static void fail_if_unable(struct turn *t, uint64_t now_ns, bool gives_up)
 {
     bool is_silent = condition_holds(t->ctx, CONDITION_NODE_SILENT);
-    uint64_t lasting_ns = is_silent ? NODE_LASTING_NS : LASTING_NS;
+    bool leaves_key = t->ctx->job->key.name[0] && condition_holds(t->ctx, CONDITION_DRAINED);
+    uint64_t lasting_ns = leaves_key ? DRAINED_NS : is_silent ? NODE_LASTING_NS : LASTING_NS;
 
     if (t->node_was_silent && !is_silent) /* the core has yet to learn that */
         t->unable_since_ns = 0;
     t->node_was_silent = is_silent;
-    if (!is_unable(t->ctx->lease)) {
+    if (!is_unable(t->ctx->lease) || (leaves_key && is_held_by_live_run(t))) {
         t->unable_since_ns = 0;
     } else if (t->unable_since_ns == 0) {
         t->unable_since_ns = now_ns;

@@ -122,6 +122,17 @@ void fitness_update_endpoint(struct fitness *f)
     update_reach(f, endpoint);
 }
 
+void fitness_update_drain(struct fitness *f)
+{
+    const struct rows_member *own = client_member_info(f->ctx->client, f->ctx->config->member);
+
+    if (own && rows_member_is_drained(own))
+        condition_set(f->ctx, CONDITION_DRAINED, own->drain.reason,
+                      "when it may lead again: galera-lease undrain");
+    else
+        condition_clear(f->ctx, CONDITION_DRAINED);
+}
+
 void fitness_update_watchdog(struct fitness *f)
 {
     const char *fault =

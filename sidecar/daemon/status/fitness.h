@@ -45,6 +45,7 @@ void fitness_update_endpoint(struct fitness *fitness);
  * feeds the watchdog.
  */
 void fitness_update_watchdog(struct fitness *fitness);
+void fitness_update_drain(struct fitness *fitness); /* after a read of the members */
 /* Makes the next start check test state_dir. Call when the state file could not be written. */
 void fitness_note_save_failed(struct fitness *fitness);
 

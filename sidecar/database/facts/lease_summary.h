@@ -4,6 +4,7 @@
 #include "database/sql/run.h"
 
 #define OPEN_ALARM_KINDS_MAX 16
+#define SUMMARY_DRAINS_MAX   16
 
 struct open_alarms {
     size_t kind_count;
@@ -25,12 +26,14 @@ struct lease_summary {
     bool is_for_commands; /* it has no holder between runs (R38.10) */
     bool jobs_unknown;
     struct jobs jobs;
+    size_t drain_count; /* only for commands: other members have their drain in their row */
+    struct rows_drain drains[SUMMARY_DRAINS_MAX];
 };
 
 /* The kinds of the open alarms. %s is the name of the lease. */
 #define OPEN_ALARM_KINDS_SQL                                                                                 \
     "SELECT what, COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL "   \
-    "GROUP BY what ORDER BY what LIMIT 100"
+    "GROUP BY lease, what ORDER BY what LIMIT 100"
 
 void open_alarms_decode(const struct table *table, struct open_alarms *ret);
 bool open_alarms_have(const struct open_alarms *alarms, const char *what);

@@ -51,8 +51,7 @@ bool send_statement(struct link *link, enum answer_stage stage, const char *pref
 
     if (send_text(link, stage, prefix, is_previous ? previous : sql, result, ret_table))
         return true;
-    if (!has_previous || result->outcome != LEASE_RESULT_REFUSED ||
-        !(is_previous ? answer_absent(result->error) : answer_procedure_missing(result->error)))
+    if (!has_previous || result->outcome != LEASE_RESULT_REFUSED || !answer_absent(result->error))
         return false;
     if ((schema_age_read_again(link) == SCHEMA_AGE_CURRENT) != is_previous)
         return false;

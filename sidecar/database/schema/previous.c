@@ -201,17 +201,13 @@ int schema_previous_grant_lease(struct sink *sink, const struct schema_plan *pla
 /* ---------------------------------------------------------------- revision 23 */
 
 /* What later revisions have added, besides views and routines. */
-static const char *const added[] = {"TABLE lease_access",
-                                    "TABLE sidecar_account",
-                                    "lease.dump_mark",
-                                    "TABLE run",
-                                    "TABLE run_key",
-                                    "TABLE command_mark",
-                                    "timer.next_at",
-                                    "timer.next_epoch",
-                                    "timer.noted_at",
-                                    "timer.paused_until",
-                                    "ALTER ROUTINE ON galera_lease.* TO galera_lease_owner@localhost"};
+static const char *const added[] = {
+    "TABLE lease_access", "TABLE sidecar_account",
+    "lease.dump_mark",    "TABLE run",
+    "TABLE run_key",      "TABLE command_mark",
+    "TABLE drain",        "timer.next_at",
+    "timer.next_epoch",   "timer.noted_at",
+    "timer.paused_until", "ALTER ROUTINE ON galera_lease.* TO galera_lease_owner@localhost"};
 
 static bool is_added(const char *name)
 {

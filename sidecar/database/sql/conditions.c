@@ -18,6 +18,10 @@ static const struct condition_log startable = {
     "The controller could not start on this host again. This member keeps leading, but cannot be elected "
     "again",
     "The controller can start on this host again"};
+static const struct condition_log drained = {
+    "drained", "An operator has drained this member. It cannot be elected",
+    "An operator has drained this member. It keeps leading until a step-down, and is not elected again",
+    "This member is no longer drained"};
 static const struct condition_log selftest = {
     "selftest", "This cluster has not passed the selftest. No member can be elected", NULL,
     "This cluster has passed the selftest"};
@@ -47,6 +51,7 @@ static const struct condition_log timer_idle = {"timer-idle",
 static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_NONE] = {""},
 
+    [CONDITION_DRAINED] = {"drained", EFFECT_UNFIT, "It is drained: ", NULL, &drained},
     [CONDITION_NODE_UNCHECKED] = {"node-unchecked", EFFECT_UNFIT | EFFECT_UNPUBLISHED,
                                   "It has not asked the database node that its controller uses yet."},
     [CONDITION_NODE_SILENT] = {"node-silent", EFFECT_UNFIT | EFFECT_CANNOT_START,

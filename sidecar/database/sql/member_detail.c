@@ -30,6 +30,7 @@ enum {
     NODES,
     IDENTITY
 };
+static_assert(IDENTITY + 1 == MEMBER_DETAIL_COLUMNS);
 
 const char *setting_name(enum setting setting)
 {
@@ -207,6 +208,19 @@ const char *member_setting_identity(const struct member_setting *setting)
     if (starts_with(setting->text, SCRIPTS ": "))
         return setting->text + strlen(SCRIPTS ": ");
     return strcmp(setting->text, SCRIPTS) == 0 ? "" : NULL;
+}
+
+const char *member_setting_describe(const struct member_setting *setting, char buf[DETAIL_TEXT_SIZE])
+{
+    const char *identity = setting ? member_setting_identity(setting) : NULL;
+    char name[64];
+
+    if (!identity)
+        return setting ? setting->text : NULL;
+    if (sscanf(identity, "%*s %63s", name) != 1) /* controller/identity.h */
+        return SCRIPTS;
+    snprintf(buf, DETAIL_TEXT_SIZE, SCRIPTS ": %s", name);
+    return buf;
 }
 
 void member_detail_list_addresses(const struct member_detail *d, char *list, size_t size)

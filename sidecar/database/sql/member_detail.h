@@ -92,7 +92,8 @@ struct member_detail {
 #define MEMBER_DETAIL_JOIN_SQL                                                                               \
     "LEFT JOIN galera_lease.member_detail d ON d.lease = m.lease AND d.member = m.name AND "                 \
     "HEX(d.sidecar) = HEX(m.sidecar) "
-#define DETAIL_WITHHELD_STEP "withheld" /* in pending_step: pending_for has the withheld addresses */
+#define DETAIL_WITHHELD_STEP  "withheld" /* in pending_step: pending_for has the withheld addresses */
+#define MEMBER_DETAIL_COLUMNS 27
 #define MEMBER_DETAIL_COLUMNS_SQL                                                                            \
     "d.digest, d.controller, d.addresses, d.sync_paths, d.extra_hooks, d.start_result, d.start_epoch, "      \
     "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
@@ -134,6 +135,9 @@ void member_setting_set(struct member_setting *setting, const char *items[], siz
  */
 void member_setting_set_scripts(struct member_setting *setting, const char *identity);
 const char *member_setting_identity(const struct member_setting *setting);
+
+/* SETTING_CONTROLLER for people: of an identity it has only the program. NULL for a NULL @setting. */
+const char *member_setting_describe(const struct member_setting *setting, char buf[DETAIL_TEXT_SIZE]);
 
 /*
  * Adds the member's floating IPs to @list (util/wordlist.h), without their prefix lengths. If the published

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "database/sql/drain.h"
+#include "database/sql/shared_time.h"
 #include "database/sql/statement.h"
 #include "util/macro.h"
 
@@ -132,6 +134,14 @@ static const struct replacement {
 };
 // clang-format on
 
+/* What a query reads in place of the parts that revision 23 lacks. */
+static const struct {
+    const char *part, *text;
+} stand_ins[] = {
+    {DRAIN_TABLE_SQL, "(SELECT NULL AS lease, NULL AS member, NULL AS drained_at, NULL AS drained_by, "
+                      "NULL AS reason) "},
+};
+
 struct span {
     const char *text;
     int length;
@@ -194,10 +204,24 @@ static bool expand(struct strbuf *s, const char *text, const struct span *spans,
     }
 }
 
+static int previous_query(char *buffer, size_t size, const char *sql)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(stand_ins); i++) {
+        const char *part = strstr(sql, stand_ins[i].part);
+
+        if (part)
+            return statement_format(buffer, size, "%.*s%s%s", (int)(part - sql), sql, stand_ins[i].text,
+                                    part + strlen(stand_ins[i].part));
+    }
+    return 0;
+}
+
 int previous_statement(char *buffer, size_t size, enum server server, const char *sql)
 {
     const char *call = strstr(sql, CALL);
 
+    if (!call && starts_with(sql, "SELECT "))
+        return previous_query(buffer, size, sql);
     for (size_t i = 0; call && i < ARRAY_SIZE(replacements); i++) {
         const struct replacement *r = &replacements[i];
         struct span spans[ARGUMENTS_MAX + 1];

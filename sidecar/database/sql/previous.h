@@ -8,7 +8,7 @@
 #include "database/sql/dialect.h"
 
 /*
- * Copies @sql, with the statement that does the same on revision 23 in place of its first CALL. Returns the
- * length, or -errno. 0: that schema takes @sql as it is.
+ * Copies @sql, with the statement that does the same on revision 23 in place of its first CALL. A query gets
+ * a stand-in for a part that came later. Returns the length, or -errno. 0: that schema takes @sql as it is.
  */
 int previous_statement(char *buffer, size_t size, enum server server, const char *sql);

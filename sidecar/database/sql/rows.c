@@ -165,6 +165,14 @@ const char *rows_member_claim_failure(const struct rows_member *m, char *buf, si
     return find_claim_failure(m, buf, size) ? buf : m->why_not;
 }
 
+void rows_drain_decode(const struct table *table, size_t row, size_t first, struct rows_drain *ret)
+{
+    utf8_copy(ret->member, sizeof ret->member, table_text(table, row, first));
+    utf8_copy(ret->at, sizeof ret->at, table_text(table, row, first + 1));
+    utf8_copy(ret->by, sizeof ret->by, table_text(table, row, first + 2));
+    utf8_copy(ret->reason, sizeof ret->reason, table_text(table, row, first + 3));
+}
+
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member)
 {
     struct rows_member out = {};
@@ -198,6 +206,11 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     out.held_last = table_equals(table, row, ROWS_COLUMN_HELD_LAST, "1");
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
     out.member.cannot_claim = out.reason == ROWS_REASON_CANNOT_CLAIM || find_claim_failure(&out, NULL, 0);
+    rows_drain_decode(table, row, ROWS_COLUMN_DRAIN, &out.drain);
+    if (rows_member_is_drained(&out)) {
+        out.member.priority = 0;
+        out.has_takeover = false;
+    }
     *ret_member = out;
     return true;
 }

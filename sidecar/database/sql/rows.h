@@ -39,6 +39,7 @@ enum {
     ROWS_COLUMN_REASON_CODE = ROWS_COLUMN_HOLD + 2,
     ROWS_COLUMN_HELD_LAST,
     ROWS_COLUMN_DETAIL,
+    ROWS_COLUMN_DRAIN = ROWS_COLUMN_DETAIL + MEMBER_DETAIL_COLUMNS,
 };
 
 /* Codes for those texts of rows_member.why_not that programs must recognise. "It" is the member. */
@@ -72,6 +73,12 @@ struct rows_hold {
     char until[ROWS_WORD_MAX + 1], reason[ROWS_TEXT_MAX + 1]; /* empty: there is no hold */
 };
 
+/* Who has taken a member out of the elections, and why (R41). Texts are sanitised. */
+struct rows_drain {
+    char member[LEASE_NAME_MAX + 1]; /* empty: there is no drain */
+    char at[ROWS_WORD_MAX + 1], by[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
+};
+
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
     struct lease_member member; /* member.drifted: `drift` is not empty */
@@ -92,6 +99,7 @@ struct rows_member {
 
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
+    struct rows_drain drain; /* with one, the priority is 0, whatever the member has published */
     bool cut_off;     /* hosts on a floating IP's network answer another member, but not this one (R27) */
     bool held_last;   /* it is the current or last holder */
     unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
@@ -104,6 +112,11 @@ struct rows_member {
 static inline bool rows_member_runs_command(const struct rows_member *member)
 {
     return strcmp(member->version, ROWS_COMMAND_VERSION) == 0;
+}
+
+static inline bool rows_member_is_drained(const struct rows_member *member)
+{
+    return member->drain.member[0] != '\0';
 }
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
@@ -165,6 +178,9 @@ size_t rows_members_decode(const struct table *table, struct rows_member *ret_me
 
 /* Copies the end of the hold from @column of the first row, and its reason from the next column. */
 void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret);
+
+/* @first: the column where DRAIN_COLUMNS_SQL begins. */
+void rows_drain_decode(const struct table *table, size_t row, size_t first, struct rows_drain *ret);
 
 #define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "database/sql/drain.h"
 #include "database/sql/file_drift.h"
 #include "database/sql/offer.h"
 #include "database/sql/pulse.h"
@@ -228,16 +229,16 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE ", NULL)", lease);
     strbuf_add(&s, ", " TAKEOVER_MS ", " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest"));
     strbuf_add(&s,
-               ", l.hold_until, l.hold_reason, m.reason_code, m.name = l.holder, " MEMBER_DETAIL_COLUMNS_SQL);
-    strbuf_add(
-        &s,
-        "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
-        "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-        "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
-        "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
-        "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder " MEMBER_DETAIL_JOIN_SQL
-        "ORDER BY m.name",
-        lease, limit);
+               ", l.hold_until, l.hold_reason, m.reason_code, m.name = l.holder, " MEMBER_DETAIL_COLUMNS_SQL
+               ", " DRAIN_COLUMNS_SQL " ");
+    strbuf_add(&s,
+               "FROM (SELECT * FROM galera_lease.member m WHERE m.lease = '%s' "
+               "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+               "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
+               "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
+               "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = "
+               "l.holder " MEMBER_DETAIL_JOIN_SQL DRAIN_JOIN_SQL "ORDER BY m.name",
+               lease, limit);
     return statement_end(&s);
 }
 

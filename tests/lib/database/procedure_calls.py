@@ -51,6 +51,28 @@ JOB_CALLS = (
     "CALL prune_members('a')",
 )
 
+DELETE_CALLS = (
+    "CALL add_lease('d', 10000)",
+    "INSERT INTO lease_access VALUES ('root', 'd')",
+    "INSERT INTO file_head (lease, token) VALUES ('d', 1)",
+    "INSERT INTO file_chunk VALUES ('d', 'c', 0, '')",
+    "INSERT INTO file_snapshot VALUES ('d', 1, 1, 'm1', NOW(), 1, 1, 0, 'x')",
+    "INSERT IGNORE INTO file_start SET lease = 'd'",
+    "INSERT IGNORE INTO file_member SET lease = 'd', member = 'm1'",
+    "INSERT IGNORE INTO event SET lease = 'd', at = NOW()",
+    "INSERT IGNORE INTO request SET lease = 'd', asked_at = NOW()",
+    "INSERT IGNORE INTO run SET lease = 'd', started_at = NOW()",
+    INSERT_KEYS + "VALUES ('d', 'k', 0, 'r', 'm1', 1, NOW(), NULL, 'ended')",
+    "INSERT INTO timer SET lease = 'd', name = 't', job = '', outcome = 'none', covered_until = NOW(), "
+    "epoch = 1",
+    "INSERT INTO drain VALUES ('d', 'c1', NOW(), '', '')",
+    "INSERT INTO command_mark VALUES ('d')",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role, version) "
+    "VALUES ('d', 'c1', 'x', 1, 0, NOW(), 'ended', 'run --')",
+    "INSERT INTO member_detail SET lease = 'd', member = 'c1', sidecar = ''",
+    "CALL delete_lease('d')",
+)
+
 # Each write of each procedure changes a row here. The other statements prepare that.
 CALLS = (
     "CALL add_lease('a', 10000)",
@@ -88,6 +110,9 @@ CALLS = (
     "CALL drill_record_fence('a', 'm2', 7)",
     "CALL alarm_ack('a', 'x')",
     "UPDATE member SET role = 'ended' WHERE lease = 'a' AND name = 'm2'",
+    "CALL drain('a', 'm2', 'x')",
+    "CALL undrain('a', 'm2')",
+    "CALL drain('a', 'm2', 'x')",
     "CALL forget_member('a', 'm2', '')",
     "CALL files_report('a', 'm1', 0, 0, 0, NULL, '', '')",
     "CALL stop('a', 'x')",
@@ -124,4 +149,5 @@ CALLS = (
     "UPDATE request SET asked_at = '2000-01-01', finished_at = NULL",
     "CALL prune_requests('a', 1)",
     "CALL selftest_record('inconclusive', '', '')",
+    *DELETE_CALLS,
 )

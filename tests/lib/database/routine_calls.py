@@ -13,6 +13,7 @@ ROWS = (
     "({lease}, 'm3', 'r', 1, 7, NOW(), 'ended', 0)",
     "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role, version) "
     "VALUES ({lease}, 'c1', 'r', 1, 7, '2000-01-01', 'ended', 'run --')",
+    "INSERT INTO drain VALUES ({lease}, 'm3', NOW(), 'x', 'x')",
     "INSERT INTO run SET lease = {lease}, job = 'old', epoch = 1, number = 1, member = 'm1', "
     "started_at = '2000-01-01', outcome = 'good'",
     "INSERT INTO member_detail (lease, member, sidecar) VALUES ({lease}, 'm1', '')",
@@ -56,6 +57,8 @@ FOR_OPERATORS = {
     "stop": Call("{lease}, 'x'"),
     "start": Call("{lease}", STOPPED),
     "start_with_hold": Call("{lease}, 60, 'x'", STOPPED),
+    "drain": Call("{lease}, 'm2', 'x'"),
+    "undrain": Call("{lease}, 'm3'"),
     "files_off": Call("{lease}, 'x'"),
     "drill_switchover": Call("{lease}, 'm2', 5"),
     "drill_force_stop": Call("{lease}, 'm1', 5"),
@@ -131,6 +134,8 @@ INTERNAL = {
     "require_access": reads("{lease}, FALSE"),
     "check_bar": reads("'stop', {lease}, NULL, NULL"),
     "refuse_in_stall": reads("{lease}"),
+    "delete_lease": reads("{lease}"),  # the lease has members
+    "require_unused": reads("{lease}"),
     "preload": reads(),
     "catch_up": reads(),
     "count_tries": reads("@tries"),
