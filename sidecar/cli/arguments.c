@@ -71,7 +71,7 @@ static const struct flag {
      &timeout_range},
     {"json", NULL, GROUP_COMMON, STORE_TRUE, FIELD(json), "print JSON, for programs"},
     {"handovers", NULL, GROUP_OTHER, STORE_TRUE, FIELD(handovers),
-     "only the changes of leader, with cause and downtime; the last 20 without --since"},
+     "only the changes of leader, with cause and downtime; the last ones without --since"},
     {"since", "TIME", GROUP_OTHER, STORE_TIME, FIELD(since_ns), "how far back, like 12h (24h if not given)",
      &since_range},
     {"i-stopped-it", NULL, GROUP_RISK, STORE_TRUE, FIELD(stopped_it),
@@ -79,7 +79,7 @@ static const struct flag {
     {"to", "MEMBER", GROUP_OTHER, STORE_MEMBER, FIELD(to_member),
      "the member that should lead; any other member if not given"},
     {"member", "NAME", GROUP_OTHER, STORE_MEMBER, FIELD(member),
-     "the member to remove; it must not be alive or hold the lease"},
+     "the member, as list shows it; the word --member may be left out"},
     {"for", "TIME", GROUP_OTHER, STORE_TIME, FIELD(hold_ns), "how long, like 10m; at most 24h", &hold_range},
     {"hold", "TIME", GROUP_OTHER, STORE_TIME, FIELD(hold_ns),
      "begin with a hold, like 1h, so that the controller can migrate its schema", &hold_range},
@@ -100,7 +100,7 @@ static const struct flag {
     {"socket", "PATH", GROUP_DATABASE, STORE_TEXT, FIELD(socket),
      "unix socket of the database; else the first endpoint"},
     {"user", "NAME", GROUP_DATABASE, STORE_TEXT, FIELD(user),
-     "database account that may create schemas and accounts; root if not given"},
+     "database account for this command; root if not given"},
     {"password-file", "FILE", GROUP_DATABASE, STORE_TEXT, FIELD(password_file),
      "its password; the file must be private (chmod 600)"},
     {"account-host", "HOST", GROUP_DATABASE, STORE_TEXT, FIELD(account_host),
@@ -170,10 +170,10 @@ static size_t list_flags(const struct cli_verb *v, struct flag ret[VERB_FLAGS_MA
     size_t count = 0;
 
     OPTION_FOREACH (o)
-        if (v->takes_options && o->flag.name)
+        if (o->flag.name && (v->takes_options || wordlist_has(v->flags, o->flag.name)))
             ret[count++] = (struct flag){o->flag.name, o->flag.argument, o->flag.group, .help = o->flag.help,
                                          .option = o};
-    const size_t expected = count + wordlist_count(v->flags);
+    const size_t expected = (v->takes_options ? count : 0) + wordlist_count(v->flags);
 
     for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++)
         if (wordlist_has(v->flags, f->name))
@@ -462,7 +462,7 @@ int arguments_parse(const struct cli_verb *v, int argc, char *argv[], struct cli
 {
     o->given = &given;
     o->given_texts = given_texts;
-    if (v->takes_options) {
+    if (v->takes_options || wordlist_has(v->flags, "endpoint")) {
         memset(&given, 0, sizeof given);
         memset(given_texts, 0, sizeof given_texts);
         config_set_fixed_defaults(&given);

@@ -19,6 +19,8 @@ struct cli_verb {
     const char *group;           /* the heading that begins with this verb in the help; mostly NULL */
     const char *example;         /* of its arguments */
     enum action action;          /* for verb_request() */
+    /* Shows all leases, also without --all. NULL: --all runs the verb for each lease. */
+    int (*show_site)(struct session *session);
 };
 
 #define ARGUMENTS_HELP_REQUESTED (-1)

@@ -8,6 +8,7 @@
  *   session.h  what a verb has: configuration, connection and failure. session_wait.h: how it waits
  *   verbs/     verb_NAME.c has verb_NAME(). `start` is with `stop`; requests such as `switchover` share one
  *   setup/     the parts of `enable`, `disable` and `init`
+ *   site/      several leases at once
  *   check/, drill/, files/    the parts of these verbs
  *   inspect/   what several verbs read, mostly about this host
  *
@@ -35,6 +36,8 @@ struct cli_paths {
 };
 
 struct cli_options {
+    const char *verb;                  /* its name; may be NULL */
+    bool takes_all;                    /* ... and it has the flag --all */
     char config_path[CONFIG_PATH_MAX]; /* empty: neither --config nor --lease */
     const char *file;                  /* the argument of a verb that takes one */
     char *const *words;                /* the arguments of a verb with actions, or the command of `run` */
@@ -81,6 +84,12 @@ static inline bool cli_describes_lease(const struct cli_options *o)
     return cli_names_controller(o) || o->given->track_unit[0] || o->given->command_user[0];
 }
 
+/* Do the flags name a login? `list` and `history` then need no configuration. */
+static inline bool cli_names_login(const struct cli_options *o)
+{
+    return o->user || o->password_file || o->socket || o->given->endpoint_count > 0;
+}
+
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
 int cli_main(int argc, char *argv[]);
 
@@ -95,7 +104,9 @@ int verb_check(struct session *session);
 int verb_selftest(struct session *session);
 int verb_status(struct session *session);
 int verb_request(struct session *session);
-/* CLI_OK: this host holds the lease. CLI_NO_LEADER: it does not. CLI_FAILED, after a message: unknown. */
+int verb_request_verify_usage(const struct cli_options *options);
+/* CLI_OK: --member, or else this host, holds the lease. CLI_NO_LEADER: it does not. CLI_FAILED, after a
+ * message: unknown. */
 int verb_request_is_held_here(struct session *session);
 int verb_drill(struct session *session);
 int verb_stop(struct session *session);
@@ -104,6 +115,15 @@ int verb_forget(struct session *session);
 int verb_history(struct session *session);
 int verb_files(struct session *session);
 int verb_replay(struct session *session);
+int verb_drain(struct session *session);
+int verb_undrain(struct session *session);
+int verb_delete(struct session *session);
+
+/* The same verbs for all leases (site/site.h). */
+int verb_list_site(struct session *session);
+int verb_check_site(struct session *session);
+int verb_status_site(struct session *session);
+int verb_history_site(struct session *session);
 
 /*
  * For enable's plan: refuses what init would refuse, also for replicas. It only reads, through the

@@ -24,7 +24,14 @@ static int find_configs(glob_t *ret)
     return r == GLOB_ABORTED && errno == ENOENT ? GLOB_NOMATCH : r;
 }
 
-void config_path_print_missing(const char *verb)
+bool config_path_has_several(void)
+{
+    _cleanup_(globfree) glob_t found = {};
+
+    return find_configs(&found) == 0 && found.gl_pathc > 1;
+}
+
+void config_path_print_missing(const char *verb, bool takes_all)
 {
     _cleanup_(globfree) glob_t found = {};
     _cleanup_(freep) char *names = NULL;
@@ -39,7 +46,8 @@ void config_path_print_missing(const char *verb)
     for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
         if (advice_lease_of_config(found.gl_pathv[i], name, sizeof name))
             heap_append_item(&names, name);
-    output_message(verb, "which lease? give --config FILE or --lease NAME. %s%s",
+    output_message(verb, "which lease? give --config FILE or --lease NAME%s. %s%s",
+                   takes_all ? ", or --all" : "",
                    r == 0 ? "This host has: " : ADVICE_CONFIG_DIR " cannot be read", names ?: "");
 }
 

@@ -9,7 +9,10 @@
 void config_path_find_default(char ret[CONFIG_PATH_MAX]);
 
 /* Says why there is no default configuration, and what to do. @verb may be NULL. */
-void config_path_print_missing(const char *verb);
+void config_path_print_missing(const char *verb, bool takes_all);
+
+/* Has /etc/galera-lease more than one configuration? */
+bool config_path_has_several(void);
 
 /* True if the options name a lease that has no configuration yet. */
 bool config_path_is_of_new_lease(const struct cli_options *options, char ret_name[CONFIG_PATH_MAX]);

@@ -10,6 +10,7 @@ enum cli_exit {
     CLI_UNREACHABLE = 4,    /* no database node answered, or the one that did has no quorum or stale rows */
     CLI_TIMEOUT = 5,        /* the time limit passed; what was asked may still happen */
     CLI_DUPLICATE_NAME = 6, /* run, enable: another live sidecar has this member's name */
+    CLI_SKIPPED = 100,      /* only from a child of --all to its parent: this lease needs nothing */
 };
 
 #define CLI_INCONCLUSIVE CLI_NO_LEADER /* of selftest */

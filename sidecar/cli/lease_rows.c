@@ -40,6 +40,16 @@ static void try_endpoint(struct session *s, const char *endpoint, uint64_t limit
     blocking_take_error(other.db); /* @best says "unknown" already */
 }
 
+static void try_others(struct session *s, uint64_t limit_ns, struct lease_rows *best)
+{
+    const struct config *c = s->config;
+
+    s->has_tried_others = s->batch != NULL;
+    for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&best->freshness); i++)
+        if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
+            try_endpoint(s, c->endpoints[i], limit_ns / c->endpoint_count, best);
+}
+
 static bool leads_here(const struct config *c, const struct lease_row *row)
 {
     char role[ROWS_WORD_MAX + 1];
@@ -52,17 +62,16 @@ int lease_rows_read(struct session *s, struct lease_rows *rows)
 {
     const struct config *c = s->config;
     uint64_t end_ns = clocks_boot_ns() + s->limit_ns;
-    int r = session_connect(s, SESSION_READS) ?: session_read_lease(s, false, &rows->row);
+    bool keeps_connection = s->batch && (blocking_is_connected(s->db) || s->use == SESSION_ADMIN);
+    int r = (keeps_connection ? CLI_OK : session_connect(s, SESSION_READS))
+                ?: session_read_lease(s, false, &rows->row);
 
     if (r != CLI_OK)
         return r;
     if (!read_members(s, rows))
         return session_fail(s, "cannot read the members");
-    uint64_t share_ns = clocks_until_ns(end_ns) / 2 / c->endpoint_count;
-
-    for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&rows->freshness); i++)
-        if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
-            try_endpoint(s, c->endpoints[i], share_ns, rows);
+    if (freshness_leader_unknown(&rows->freshness) && !s->has_tried_others && s->use != SESSION_ADMIN)
+        try_others(s, clocks_until_ns(end_ns) / 2, rows);
     blocking_set_timeout(s->db, clocks_until_ns(end_ns));
     if (freshness_leader_unknown(&rows->freshness) && leads_here(c, &rows->row))
         rows->freshness.evidence = EVIDENCE_LOCAL;
@@ -125,7 +134,8 @@ int lease_rows_make_report(struct session *s, const struct lease_rows *rows, str
         return code;
     r->local = local_status_fresh(c);
     lease_facts_add_host(&r->facts, c, &r->local);
-    if (!r->summary.is_for_commands && !listing_has_leader(&listing) && !listing_leader_unknown(&listing))
+    if (s->use != SESSION_ADMIN && !r->summary.is_for_commands && !listing_has_leader(&listing) &&
+        !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);
     return CLI_OK;

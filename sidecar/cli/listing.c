@@ -11,6 +11,7 @@
 #include "config/config.h"
 #include "report/member_status.h"
 #include "report/sync_cost.h"
+#include "report/takeover.h"
 #include "report/view_json.h"
 #include "util/advice.h"
 #include "util/format.h"
@@ -150,6 +151,28 @@ int listing_set_cell(struct libscols_line *line, size_t column, const char *text
     return scols_line_refer_data(line, column, copy);
 }
 
+struct libscols_table *listing_new_table_of(const char *const titles[], size_t count, FILE *f)
+{
+    struct libscols_table *t = listing_new_table(f);
+
+    for (size_t c = 0; t && c < count; c++)
+        if (!scols_table_new_column(t, titles[c], 0, 0)) {
+            scols_unref_table(t);
+            return NULL;
+        }
+    return t;
+}
+
+bool listing_add_row(struct libscols_table *t, const char *const cells[], size_t count)
+{
+    struct libscols_line *line = t ? scols_table_new_line(t, NULL) : NULL;
+    bool ok = line != NULL;
+
+    for (size_t c = 0; ok && c < count; c++)
+        ok = listing_set_cell(line, c, cells[c]) == 0;
+    return ok;
+}
+
 static int fill_table(struct libscols_table *t, const struct listing *l, bool long_list)
 {
     int r = 0;
@@ -219,14 +242,41 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 }
 
 /* The value of @setting that the last holder has published, or else any member. NULL: not known. */
-static const char *find_setting(const struct listing *l, enum setting setting)
+static const struct member_setting *find_setting(const struct listing *l, enum setting setting)
 {
-    const char *text = NULL;
+    const struct member_setting *found = NULL;
 
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
-        if (m->detail.known && m->detail.settings[setting].known && (!text || m->held_last))
-            text = m->detail.settings[setting].text;
-    return text;
+        if (m->detail.known && m->detail.settings[setting].known && (!found || m->held_last))
+            found = &m->detail.settings[setting];
+    return found;
+}
+
+static const char *find_addresses(const struct listing *l)
+{
+    const struct member_setting *setting = find_setting(l, SETTING_ADDRESSES);
+
+    return setting ? setting->text : NULL;
+}
+
+#define FIND_CONTROLLER(l)                                                                                   \
+    member_setting_describe(find_setting(l, SETTING_CONTROLLER), (char[DETAIL_TEXT_SIZE]){""})
+
+void listing_describe_service(const struct listing *l, char *buf, size_t size)
+{
+    const char *controller = l->facts->summary->is_for_commands ? "commands" : FIND_CONTROLLER(l) ?: "";
+    const char *addresses = find_addresses(l) ?: "";
+
+    snprintf(buf, size, "%s%s%s", controller, controller[0] && addresses[0] ? " at " : "", addresses);
+}
+
+size_t listing_count_standbys(const struct listing *l)
+{
+    size_t count = 0;
+
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
+        count += takeover_judge_standby(MEMBER_CONTEXT(l), m, UINT64_MAX) == TAKEOVER_READY;
+    return count;
 }
 
 static void print_sidecar_versions(const struct listing *l, FILE *f)
@@ -243,8 +293,7 @@ static void print_sidecar_versions(const struct listing *l, FILE *f)
 
 void listing_print_heading(const struct listing *l, FILE *f)
 {
-    const char *controller = find_setting(l, SETTING_CONTROLLER),
-               *addresses = find_setting(l, SETTING_ADDRESSES);
+    const char *controller = FIND_CONTROLLER(l), *addresses = find_addresses(l);
 
     fprintf(f, "Lease:        %s\n", l->lease);
     if (controller)
@@ -406,7 +455,7 @@ static json_t *alarms_json(const struct listing *l)
     return list;
 }
 
-int listing_print_json(const struct listing *l, FILE *f)
+json_t *listing_json(const struct listing *l)
 {
     json_t *list = json_array();
     const struct lease_facts *facts = l->facts;
@@ -431,8 +480,8 @@ int listing_print_json(const struct listing *l, FILE *f)
         crash_loop_json(l), "write_stall", view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
         report_has(l->report, REPORT_BLOCKED_BY_MARK));
 
-    json_object_set_new(root, "controller", json_pack("s?", find_setting(l, SETTING_CONTROLLER)));
-    json_object_set_new(root, "floating_ip", json_pack("s?", find_setting(l, SETTING_ADDRESSES)));
+    json_object_set_new(root, "controller", json_pack("s?", FIND_CONTROLLER(l)));
+    json_object_set_new(root, "floating_ip", json_pack("s?", find_addresses(l)));
     json_object_set_new(root, "for_commands", json_boolean(facts->summary->is_for_commands));
     json_object_set_new(root, "jobs", view_json_jobs(&facts->summary->jobs));
     json_object_set_new(root, "stopped", stopped_json(l));
@@ -441,5 +490,10 @@ int listing_print_json(const struct listing *l, FILE *f)
         json_object_set_new(root, "sync",
                             view_json_sync(facts->files, l->row, facts->context.freshness.stale_ms));
     view_json_add_report(root, l->report, REPORT_FINDINGS_MAX);
-    return output_json(f, root) == CLI_OK ? 0 : -EIO;
+    return root;
+}
+
+int listing_print_json(const struct listing *l, FILE *f)
+{
+    return output_json(f, listing_json(l)) == CLI_OK ? 0 : -EIO;
 }

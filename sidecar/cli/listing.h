@@ -3,6 +3,7 @@
  * The members of a lease as a table or as JSON: pure rendering of rows that were read. The rows'
  * texts were checked and sanitised when they were decoded. Borrows everything; keeps nothing.
  */
+#include <jansson.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -59,6 +60,10 @@ void listing_print_notices(const struct listing *listing, bool long_list, FILE *
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */
 struct libscols_table *listing_new_table(FILE *file);
 
+/* The same with these columns, and a row for one. */
+struct libscols_table *listing_new_table_of(const char *const titles[], size_t count, FILE *file);
+bool listing_add_row(struct libscols_table *table, const char *const cells[], size_t count);
+
 /* Fills a cell of such a table. No control character reaches the terminal. Returns 0 or -errno. */
 struct libscols_line;
 int listing_set_cell(struct libscols_line *line, size_t column, const char *text);
@@ -66,3 +71,11 @@ int listing_set_cell(struct libscols_line *line, size_t column, const char *text
 /* 0 or negative errno. */
 int listing_print_table(const struct listing *listing, bool long_list, FILE *file);
 int listing_print_json(const struct listing *listing, FILE *file);
+
+json_t *listing_json(const struct listing *listing); /* a new reference; NULL: no memory */
+
+/* What the lease moves: "app.service at 10.0.0.100/24". */
+void listing_describe_service(const struct listing *listing, char *buf, size_t size);
+
+/* How many members could take over now. */
+size_t listing_count_standbys(const struct listing *listing);

@@ -1,10 +1,10 @@
 # The program; cli.h describes its folders. A library, so that tests can call all of it.
 cli_deps = [daemon_dep, check_dep, selftest_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
-  'all_leases.c', 'arguments.c', 'config_path.c', 'database_error.c', 'lease_rows.c', 'listing.c',
+  'arguments.c', 'config_path.c', 'database_error.c', 'lease_rows.c', 'listing.c',
   'membership.c', 'outcome.c', 'output.c', 'print_config.c', 'run_job.c', 'run_once.c', 'running_job.c',
   'sandbox.c', 'service.c', 'session.c', 'session_wait.c', 'sidecar_login.c', 'terminal.c', 'verbs.c',
-  'wrap.c',
+  'wrap.c', 'site/each_lease.c', 'site/site.c', 'site/site_findings.c',
   'drill/drill.c', 'drill/drill_print.c', 'files/diff.c', 'files/files.c', 'files/job.c', 'files/restore.c',
   'files/show.c', 'files/worker.c', 'setup/admin.c', 'setup/adopt.c', 'setup/ca_file.c',
   'setup/config_edit.c', 'setup/dba.c', 'setup/departure.c', 'setup/enable_commands.c',

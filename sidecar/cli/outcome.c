@@ -231,6 +231,8 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by,
     struct blocking_successor successor = {};
     int r = CLI_OK;
 
+    if (w->session->options->all && outcome->cause == OUTCOME_CAUSE_NEEDLESS)
+        return CLI_SKIPPED;
     if (!w->session->options->json) {
         printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome->text);
         fflush(stdout); /* the rest may take a while */
@@ -398,7 +400,7 @@ bool successor_await_candidate(struct session *s, const struct lease_row *row)
         return !o->all;
     /* Watch the heartbeats once, so that the warning can give each live member's reason. */
     if (!has_successor(&listing, o, OCCASION_AT_ONCE) && !o->to_member &&
-        freshness_watch(s->db, listing.lease, s->limit_ns / 4) && !read_listing(s, &members, &listing))
+        freshness_watch(s->db, s->limit_ns / 4) && !read_listing(s, &members, &listing))
         return !o->all;
     if (has_successor(&listing, o, OCCASION_AT_ONCE) || o->to_member)
         return true;
@@ -417,7 +419,7 @@ void successor_explain_none(struct session *s)
     struct listing listing = listing_of(s->config, &row);
 
     session_load_sightings(s); /* ours date from before the wait for a leader */
-    freshness_watch(s->db, listing.lease, blocking_time_left_ns(s->db) / 2);
+    freshness_watch(s->db, blocking_time_left_ns(s->db) / 2);
     if (session_read_lease(s, false, &row) != CLI_OK)
         return;
     if (read_listing(s, &members, &listing))

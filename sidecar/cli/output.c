@@ -8,6 +8,12 @@
 
 static thread_local char last_text[1024];
 static bool has_printed_json;
+static const char *lease;
+
+void output_set_lease(const char *name)
+{
+    lease = name;
+}
 
 void output_message(const char *verb, const char *message, ...)
 {
@@ -18,8 +24,10 @@ void output_message(const char *verb, const char *message, ...)
               arguments);
     va_end(arguments);
     va_start(arguments, message);
-    problem_vprint(stderr, verb ? FORMAT(64, "galera-lease %s: ", verb) : "galera-lease: ", message,
-                   arguments);
+    problem_vprint(
+        stderr,
+        FORMAT(160, "galera-lease%s%s: %s%s", verb ? " " : "", verb ?: "", lease ?: "", lease ? ": " : ""),
+        message, arguments);
     va_end(arguments);
 }
 

@@ -10,6 +10,9 @@
 /* For the macros below. @verb may be NULL. */
 [[gnu::format(printf, 2, 3)]] void output_message(const char *verb, const char *message, ...);
 
+/* From now on each message begins with the name of this lease. NULL: with none. */
+void output_set_lease(const char *name);
+
 /* Prints a message (util/problem.h) on stderr, after the program's name. It goes through advise(). */
 #define output_error(message, ...) output_message(NULL, advise(message), ##__VA_ARGS__)
 

@@ -71,7 +71,7 @@ int running_job_respect(struct session *s)
     struct running_job job = {};
     char began[FORMAT_TIME_SIZE];
 
-    if (!config_has_timer(c))
+    if (!config_may_have_jobs(c) || config_driver(c)->starts_once)
         return CLI_OK;
     int r = session_connect(s, SESSION_CURRENT);
 

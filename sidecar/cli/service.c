@@ -13,6 +13,8 @@
 #include "cli/sandbox.h"
 #include "controller/systemd/unit_info.h"
 #include "controller/systemd/unit_name.h"
+#include "lease/state/state.h"
+#include "util/format.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -154,4 +156,15 @@ int service_write_file(const char *path, const char *text, unsigned mode)
     if (r < 0)
         output_error("%s cannot be written: %s", path, strerror(-r));
     return r < 0 ? CLI_FAILED : CLI_OK;
+}
+
+bool service_has_left(const struct config *c)
+{
+    struct lease_saved_state saved;
+
+    if (c->command_user[0])
+        return fsio_exists(FORMAT(PATH_MAX, SERVICE_LEFT_MARK, c->name));
+    const struct service service = service_read(c);
+
+    return !service.enabled && !service.running && state_load(c->state_dir, &saved) != STATE_ABSENT;
 }

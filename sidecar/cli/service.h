@@ -38,3 +38,9 @@ bool service_lacks_network_rights(const struct config *config);
 
 /* The role in the status of the local sidecar; "": none answers. */
 const char *service_read_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);
+
+/* A lease for commands has no service that shows that the host has left it. The argument is its name. */
+#define SERVICE_LEFT_MARK "/var/lib/galera-lease/%s.left"
+
+/* Has this host been a member, and was disabled since? */
+bool service_has_left(const struct config *config);

@@ -29,13 +29,27 @@ static void print_unreadable(const char *prefix, const struct unreadable *file)
                  unreadable_remedy(file));
 }
 
+struct session session_new(const struct cli_options *o)
+{
+    return (struct session){.options = o,
+                            .config = or_exit(calloc(1, sizeof(struct config))),
+                            .db = or_exit(blocking_new()),
+                            .limit_ns = o->timeout_ns};
+}
+
 int session_run(int (*verb)(struct session *), const struct cli_options *o)
 {
-    _cleanup_(session_end) struct session s = {.options = o,
-                                               .config = or_exit(calloc(1, sizeof *s.config)),
-                                               .db = or_exit(blocking_new()),
-                                               .limit_ns = o->timeout_ns};
+    return session_run_with(verb, o, NULL);
+}
+
+int session_run_with(int (*verb)(struct session *), const struct cli_options *o, const struct config *c)
+{
+    _cleanup_(session_end) struct session s = session_new(o);
     struct unreadable_list files = {}, *outer_files = unreadable_keep_notes(&files);
+
+    s.is_loaded = c != NULL;
+    if (c)
+        *s.config = *c;
     int r = verb(&s);
 
     fflush(stdout);
@@ -54,6 +68,8 @@ struct session session_beside(struct session *parent)
                             .config = parent->config,
                             .db = or_exit(blocking_new()),
                             .limit_ns = parent->limit_ns,
+                            .batch = parent->batch,
+                            .batch_count = parent->batch_count,
                             .parent = parent};
 }
 
@@ -73,9 +89,11 @@ int session_load_with_errors(struct session *s, bool verify_hooks, struct config
 {
     const struct cli_options *o = s->options;
 
+    if (s->is_loaded)
+        return CLI_OK;
     if (o->config_path[0] == '\0') {
         errors->timing_invalid = true;
-        config_path_print_missing(NULL);
+        config_path_print_missing(NULL, o->takes_all);
         return CLI_USAGE;
     }
     int r = (verify_hooks && !o->has_command ? config_load : config_load_any)(
@@ -110,7 +128,8 @@ int session_read_password(struct session *s, const char **ret)
     *ret = file[0] ? s->password : NULL;
     if (r == ENDPOINT_OK)
         return CLI_OK;
-    fprintf(stderr, "%s: password_file: %s %s\n", s->options->config_path, file, endpoint_result_text(r));
+    fprintf(stderr, "%s: password_file: %s %s\n", s->batch ? s->config->file : s->options->config_path, file,
+            endpoint_result_text(r));
     return CLI_USAGE;
 }
 
@@ -123,10 +142,8 @@ uint64_t session_stop_time_ns(const struct session *s)
 
 void session_load_sightings(struct session *s)
 {
-    const struct config *c = s->config;
-
-    blocking_keep_sightings(s->db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
-                            lease_timing_slowest_renew_ns(&c->timing));
+    for (size_t i = 0; i < (s->batch_count ?: 1); i++)
+        config_follow(s->batch ? s->batch[i] : s->config, s->db);
 }
 
 /* The person behind sudo or su. */
@@ -247,8 +264,19 @@ bool session_resume(struct session *s, uint64_t connect_ns, uint64_t limit_ns)
 int session_fail(struct session *s, const char *what)
 {
     const struct blocking_error error = blocking_take_error(s->db);
+    int code = database_error_print(what, &error);
 
-    return database_error_print(what, &error);
+    s->has_lost_database = code != CLI_FAILED || answer_disconnected(error.error);
+    return code;
+}
+
+int session_require_current_schema(const struct session *s)
+{
+    if (blocking_facts(s->db)->schema_age != SCHEMA_AGE_PREVIOUS)
+        return CLI_OK;
+    return output_fail(CLI_FAILED,
+                       "the schema is that of 0.7.0, which is too old for this. Nothing was changed\n"
+                       "upgrade it first: {init}");
 }
 
 int session_require_reads(struct session *s, const char *what)

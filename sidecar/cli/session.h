@@ -26,16 +26,28 @@ struct session {
     struct blocking *db;   /* stays the same object. Statements fail while it is not connected */
     uint64_t limit_ns;     /* the time that each connection gets: at first, --timeout */
     bool bulk;             /* connect for file sync: see struct blocking_config */
+    bool is_loaded;        /* the configuration is given, so session_load() leaves it alone */
+    /* The configurations of all leases that share the connection (site/site.h), or none. */
+    const struct config **batch;
+    size_t batch_count;
+    bool has_tried_others; /* for lease_rows_read() */
 
     /* The rest is set by the functions. */
     enum session_use use;
+    bool has_lost_database; /* session_fail() has reported that it does not answer, or has no quorum */
     size_t first_endpoint;
     char password[ENDPOINT_PASSWORD_MAX + 1];
     struct session *parent;
 };
 
+struct session session_new(const struct cli_options *options);
+
 /* Runs @verb in a new session. Returns its exit code. */
 int session_run(int (*verb)(struct session *), const struct cli_options *options);
+
+/* The same with a copy of @config. */
+int session_run_with(int (*verb)(struct session *), const struct cli_options *options,
+                     const struct config *config);
 
 /* A session for a second connection. It borrows the configuration, and leaves its failure to @parent. */
 struct session session_beside(struct session *parent);
@@ -78,6 +90,8 @@ void session_load_sightings(struct session *session);
 
 /* After a function of database/blocking/ has failed: prints its error after @what. */
 int session_fail(struct session *session, const char *what);
+
+[[nodiscard]] int session_require_current_schema(const struct session *session);
 
 /* Call before you use what you have read. If a failure is kept, this is session_fail(). */
 int session_require_reads(struct session *session, const char *what);

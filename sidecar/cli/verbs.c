@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/all_leases.h"
 #include "cli/arguments.h"
 #include "cli/config_path.h"
 #include "cli/run_once.h"
 #include "cli/session.h"
+#include "cli/site/each_lease.h"
 #include "cli/terminal.h"
 #include "database/selftest/selftest.h"
 #include "lease/core/lease.h"
@@ -23,6 +23,7 @@
 #define WAIT_FLAGS   "wait no-wait "
 #define STOP_FLAGS   QUERY_FLAGS WAIT_FLAGS "reason after-job yes "
 #define ADMIN_FLAGS  "socket user password-file "
+#define LOGIN_FLAGS  ADMIN_FLAGS "endpoint tls-ca tls-fingerprint no-tls "
 #define INIT_FLAGS   ADMIN_FLAGS "account-host change-password accept-cluster replicas-ready yes "
 
 static int verb_version(struct session *s)
@@ -35,7 +36,7 @@ static int verb_version(struct session *s)
 }
 
 static const struct cli_verb verbs[] = {
-    {"enable", QUERY_FLAGS INIT_FLAGS "adopt i-stopped-it dry-run no-selftest reload", 30, verb_enable,
+    {"enable", QUERY_FLAGS INIT_FLAGS "all adopt i-stopped-it dry-run no-selftest reload", 30, verb_enable,
      "put a controller under the lease, or add this host to it", .takes_options = true, .group = "Set up",
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS ADMIN_FLAGS "start-as-before yes dry-run json", 10, verb_disable,
@@ -46,16 +47,18 @@ static const struct cli_verb verbs[] = {
      "prove on scratch rows that this cluster behaves as leases need",
      .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive",
      .example = "--timeout 5m"},
-    {"list", QUERY_FLAGS "all long watch interval", 10, verb_list, "the members of the lease, and who leads",
-     .group = "See what happens", .example = "--watch"},
+    {"list", QUERY_FLAGS LOGIN_FLAGS "all long watch interval", 10, verb_list, "who leads, and what is wrong",
+     .group = "See what happens", .example = "--watch", .show_site = verb_list_site},
     {"check", QUERY_FLAGS "all long hooks", 10, verb_check,
      "find current and future problems, and show how to fix them",
      .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
-     .usage_exit_code = CHECK_UNKNOWN, .example = "--all"},
-    {"history", QUERY_FLAGS "since handovers", 10, verb_history,
-     "what happened to the lease, who asked for it and why", .example = "--handovers"},
-    {"status", QUERY_FLAGS "is-leader", 10, verb_status,
-     "this host's sidecar: role, time left, why it does not lead", .example = "--json"},
+     .usage_exit_code = CHECK_UNKNOWN, .example = "--long", .show_site = verb_check_site},
+    {"history", QUERY_FLAGS LOGIN_FLAGS "all since handovers", 10, verb_history,
+     "what happened to the lease, who asked for it and why", .example = "--handovers",
+     .show_site = verb_history_site},
+    {"status", QUERY_FLAGS "all is-leader", 10, verb_status,
+     "this host's sidecar: role, time left, why it does not lead", .example = "--json",
+     .show_site = verb_status_site},
     {"files", QUERY_FLAGS "reason path", 30, verb_files,
      "show, compare and restore the files that move with the lease",
      .actions_help = "  show                   the snapshots, and what is not stored (the default)\n"
@@ -76,7 +79,7 @@ static const struct cli_verb verbs[] = {
     {"step-down", STOP_FLAGS "all force ignore-rehearsal", 30, verb_request,
      "ask the leader to stop its controller and let another lead", .stops_controller = true,
      .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
-    {"drill", QUERY_FLAGS "yes force-stop", 0, verb_drill,
+    {"drill", QUERY_FLAGS "all yes force-stop", 0, verb_drill,
      "prove the standbys: move the controller to each one, and back",
      .timeout_help = "for each start (the configured limits if not given)",
      .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"
@@ -89,18 +92,18 @@ static const struct cli_verb verbs[] = {
      .stops_controller = true, .example = "--reason 'data migration'"},
     {"start", QUERY_FLAGS WAIT_FLAGS "hold reason", 30, verb_start,
      "end a stop: a member starts the controller again", .example = "--timeout 5m"},
-    {"hold", QUERY_FLAGS WAIT_FLAGS "for reason", 10, verb_request,
+    {"hold", QUERY_FLAGS WAIT_FLAGS "all for reason", 10, verb_request,
      "extend the lease, so that the database may be down for a time", .action = ACTION_HOLD,
      .group = "Maintain and repair", .example = "--for 30m --reason 'database upgrade'"},
-    {"unhold", QUERY_FLAGS WAIT_FLAGS, 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
+    {"unhold", QUERY_FLAGS WAIT_FLAGS "all", 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
      .example = "--no-wait"},
-    {"alarm ack", QUERY_FLAGS WAIT_FLAGS "reason", 10, verb_request,
+    {"alarm ack", QUERY_FLAGS WAIT_FLAGS "all reason", 10, verb_request,
      "acknowledge the open alarms of the lease", .action = ACTION_ACK,
      .example = "--reason 'the files are copied back'"},
     {"release", QUERY_FLAGS WAIT_FLAGS "i-stopped-it reason", 10, verb_request,
      "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE,
      .example = "--i-stopped-it --reason 'node1 is off'"},
-    {"forget", QUERY_FLAGS "member reason", 40, verb_forget,
+    {"forget", QUERY_FLAGS "all member reason", 40, verb_forget,
      "remove a member that will not come back from the list", .example = "--member node3"},
     {"run", CONFIG_FLAGS "once once-per timeout no-wait trace check-config print-config json", 0, verb_run,
      "run the sidecar until SIGTERM; with -- COMMAND: run that once", .group = "Other verbs",
@@ -135,6 +138,9 @@ static const struct {
                {"alarm", "alarm ack"},
                {"alarms", "alarm ack"},
                {"sync", "files"},
+               {"cordon", "drain"},
+               {"standby", "drain"},
+               {"uncordon", "undrain"},
                {"install", "init"},
                {"setup", "init"}};
 
@@ -236,22 +242,42 @@ static int flush_output(int r)
     return r == CLI_OK ? CLI_FAILED : r;
 }
 
+static bool is_for_site(const struct cli_verb *v, const struct cli_options *o)
+{
+    if (!v->show_site || o->is_leader)
+        return false;
+    return o->all || cli_names_login(o) || (!o->config_path[0] && config_path_has_several());
+}
+
+/* Which lease is deleted must be said. A drain concerns the whole host. */
+static bool has_default_lease(const struct cli_verb *v)
+{
+    return v->run != NULL;
+}
+
 static void choose_config(const struct cli_verb *v, struct cli_options *o)
 {
-    if (!o->all && !o->config_path[0] && wordlist_has(v->flags, "config") && !cli_describes_lease(o) &&
-        !o->has_command)
+    if (!o->all && has_default_lease(v) && !is_for_site(v, o) && !o->config_path[0] &&
+        wordlist_has(v->flags, "config") && !cli_describes_lease(o) && !o->has_command)
         config_path_find_default(o->config_path);
     if (o->config_path[0])
         advice_set_config(o->config_path);
 }
 
-/* A request answers in JSON whether the leader has refused it, or the database, or the verb itself. */
 static int run_verb(const struct cli_verb *v, const struct cli_options *o)
 {
-    bool is_request =
-        v->run == verb_request || v->run == verb_stop || v->run == verb_start || v->run == verb_forget;
+    if (o->all && (o->config_path[0] || o->is_leader))
+        return output_verb_fail(v->usage_exit_code ?: CLI_USAGE, v->name, "--all or %s: give one of them",
+                                o->is_leader ? "--is-leader" : "a single lease");
+    if (is_for_site(v, o))
+        return session_run(v->show_site, o);
+    if (o->all)
+        return each_lease_run(v, o);
+    bool is_request = v->run == verb_request || v->run == verb_stop || v->run == verb_start ||
+                      v->run == verb_forget || !has_default_lease(v);
     int r = session_run(v->run, o);
 
+    /* A request answers in JSON whether the leader has refused it, or the database, or the verb itself. */
     if (o->json && is_request && (r == CLI_FAILED || r == CLI_NO_LEADER))
         output_refusal_as_json();
     return r;
@@ -286,7 +312,8 @@ int cli_main(int argc, char *argv[])
 
     if (!v)
         return refuse_verb(word);
-    struct cli_options o = {.timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true, .action = v->action};
+    struct cli_options o = {
+        .verb = v->name, .timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true, .action = v->action};
     int r = arguments_parse(v, argc - 1, argv + 1, &o);
 
     if (r == ARGUMENTS_HELP_REQUESTED)
@@ -297,6 +324,7 @@ int cli_main(int argc, char *argv[])
         terminal_end();
     if (o.json || o.print_sql || v->run == verb_replay)
         terminal_pass_stdout();
+    o.takes_all = wordlist_has(v->flags, "all") && !o.is_leader;
     choose_config(v, &o);
-    return flush_output(o.all ? all_leases_run(v, &o) : run_verb(v, &o));
+    return flush_output(run_verb(v, &o));
 }

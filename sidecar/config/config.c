@@ -94,16 +94,19 @@ static bool parse(struct config_reader *r)
 }
 
 /*
- * Like memset() to 0, but writes only the bytes that are not 0 yet. Most of a configuration is unused list
+ * Like memset() to 0, but writes only the blocks that are not 0 yet. Most of a configuration is unused list
  * space, and a page that is never written takes no memory.
  */
 static void clear_sparsely(struct config *c)
 {
-    unsigned char *bytes = (unsigned char *)c;
+    static const char zeros[512];
 
-    for (size_t i = 0; i < sizeof *c; i++)
-        if (bytes[i] != 0)
-            bytes[i] = 0;
+    for (size_t at = 0; at < sizeof *c; at += sizeof zeros) {
+        size_t size = min_u64(sizeof zeros, sizeof *c - at);
+
+        if (memcmp((char *)c + at, zeros, size) != 0)
+            memset((char *)c + at, 0, size);
+    }
 }
 
 static int load(const char *path, config_verify_hook_fn verify, bool may_lack_controller, struct config *ret,
@@ -323,6 +326,43 @@ void config_get_connection(const struct config *c, const char *only_endpoint, st
     ret->local_socket = endpoint_first_socket(ret->endpoints, ret->endpoint_count);
     if (only_endpoint)
         ret->endpoint_count = endpoint_parse(only_endpoint, &ret->endpoints[0]) == ENDPOINT_OK;
+}
+
+void config_follow(const struct config *c, struct blocking *db)
+{
+    blocking_follow(db, c->name, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
+                    lease_timing_slowest_renew_ns(&c->timing));
+}
+
+static const char *const login_options[] = {
+    "user",          "password_file", "standalone", "experimental_pxc", "tls",    "tls_by_password",
+    "tls_proof_for", "tls_ca",        "tls_cert",   "tls_fingerprint",  "tls_key"};
+
+bool config_logs_in_alike(const struct config *a, const struct config *b)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(login_options); i++) {
+        const struct option_row *o = option_find(login_options[i]);
+
+        if (strncmp((const char *)a + o->offset, (const char *)b + o->offset, o->size) != 0)
+            return false;
+    }
+    return true;
+}
+
+void config_copy_login(struct config *to, const struct config *from)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(login_options); i++) {
+        const struct option_row *o = option_find(login_options[i]);
+
+        memcpy(config_field(to, o), (const char *)from + o->offset, o->size);
+    }
+    memcpy(to->endpoints, from->endpoints, sizeof to->endpoints);
+    to->endpoint_count = from->endpoint_count;
+}
+
+bool config_may_have_jobs(const struct config *c)
+{
+    return config_driver(c)->starts_once || config_has_timer(c) || !c->file[0];
 }
 
 struct hook_facts config_hook_facts(const struct config *c)

@@ -191,6 +191,7 @@ struct option_row;
 const char *config_entry_error(const struct option_row *option, const struct config_list *list,
                                const char *text);
 
+bool config_has_endpoint(const struct config *config, const char *text);
 bool config_list_has(const struct config_list *list, const char *text);
 
 /* Are the paths equal, or is one below the other? Compares only the texts. */
@@ -214,6 +215,9 @@ struct hook_scripts config_user_commands(const struct config *config);
 
 /* Is a timer among the controller's units (R37)? */
 bool config_has_timer(const struct config *config);
+
+/* Is the lease for commands, or has it a timer? A configuration without a file cannot rule that out. */
+bool config_may_have_jobs(const struct config *config);
 
 /* Has the lease no controller, so that only its addresses move (R26)? */
 bool config_is_address_only(const struct config *config);
@@ -244,6 +248,14 @@ bool config_lacks_proof_account(const struct config *config);
 struct blocking_config;
 void config_get_connection(const struct config *config, const char *only_endpoint,
                            struct blocking_config *ret);
+
+/* blocking_follow() for this lease. */
+struct blocking;
+void config_follow(const struct config *config, struct blocking *db);
+
+/* Do both log in with the same account, and in the same way? Their endpoints may differ. */
+bool config_logs_in_alike(const struct config *a, const struct config *b);
+void config_copy_login(struct config *to, const struct config *from); /* with the endpoints */
 
 /* The first remote endpoint that is configured without TLS; NULL: none. */
 const char *config_unencrypted_endpoint(const struct config *config);

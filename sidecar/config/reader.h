@@ -66,7 +66,6 @@ bool config_is_printable(const char *text);
 
 /* lists.c: the same for the lists of strings. */
 void config_store_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
-bool config_has_endpoint(const struct config *c, const char *text);
 
 /* values.c: warns if the host at the start of @text is probably not the address that was meant. */
 void config_warn_about_host(struct config_reader *r, const struct option_row *o, const char *text,

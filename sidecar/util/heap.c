@@ -16,6 +16,11 @@
     abort();
 }
 
+void *heap_new(size_t count, size_t item_size)
+{
+    return require(calloc(count ?: 1, item_size));
+}
+
 char *heap_vformat(const char *format, va_list args)
 {
     char *text;

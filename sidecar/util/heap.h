@@ -6,6 +6,9 @@
 #include <stdarg.h>
 #include <stddef.h>
 
+/* @count zeroed items, which the caller frees. */
+[[gnu::returns_nonnull]] void *heap_new(size_t count, size_t item_size);
+
 /* These return a text that the caller frees. */
 [[gnu::format(printf, 1, 2), gnu::returns_nonnull]] char *heap_format(const char *format, ...);
 [[gnu::format(printf, 1, 0), gnu::returns_nonnull]] char *heap_vformat(const char *format, va_list args);

@@ -11,7 +11,7 @@ _spec = importlib.util.spec_from_file_location(
 )
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
-lab, clean_lab, group = _module.lab, _module.clean_lab, _module.group
+lab, clean_lab, group, leases = _module.lab, _module.clean_lab, _module.group, _module.leases
 pytest_configure, pytest_runtest_makereport = _module.pytest_configure, _module.pytest_runtest_makereport
 _module.STALL_MAX = _module.BUSY_STALL_MAX = float("inf")  # benches do not assert on loop stalls
 

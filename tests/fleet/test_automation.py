@@ -35,7 +35,7 @@ def test_all_covers_each_lease_with_the_worst_exit_code(hosts, install):
     lease = install(shapes.daemon("other", "KillMode=mixed"))
     lease.adopt()
     machine = lease.first
-    listed = machine.run("galera-lease list --all").stdout.split("\n\n")
+    listed = machine.run("galera-lease list --all --long").stdout.split("\n\n")
     assert [(part.split()[1], part.count("Acting as leader")) for part in listed] == [
         ("cmon", 1),
         ("other", 1),
@@ -48,5 +48,5 @@ def test_all_covers_each_lease_with_the_worst_exit_code(hosts, install):
     done = machine.run("galera-lease check --all", check=False)
     summary = done.stdout.splitlines()[0]
     assert done.returncode == 2 and summary.startswith("LEASE FAIL - broken: FAIL, cmon: ")
-    assert summary.endswith("other: WARN") and "LEASE WARN - other: " in done.stdout
+    assert summary.endswith("other: WARN") and "      lease: other\n" in done.stdout
     assert machine.run("galera-lease check --all --lease cmon", check=False).returncode == 3

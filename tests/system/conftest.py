@@ -25,6 +25,7 @@ pytest.register_assert_rewrite(
     "members.check_report",
     "members.drill_steps",
     "members.init_site",
+    "members.many_leases",
     "members.member_http",
     "members.member_steps",
     "members.mixed_versions",
@@ -64,6 +65,7 @@ from faults.takeover_faults import standby  # noqa: F401
 from members.adoption import adoptable_controller  # noqa: F401
 from members.check_report import healthy_group  # noqa: F401
 from members.drill_steps import begin_drill  # noqa: F401
+from members.many_leases import leases  # noqa: F401
 from members.mixed_versions import current_tree, mixed_members  # noqa: F401
 from members.scheduler_hook import event_schema  # noqa: F401
 from members.stored_site import stored_site  # noqa: F401

@@ -204,4 +204,4 @@ def test_new_lease_leaves_half_of_the_connections(group, server, member):
     server.query("SET GLOBAL max_connections = 10")
     code, output = enable(host, *flags, "--dry-run")  # it joins
     assert code == 0, output
-    assert "over half of its max_connections (11)" in member.cli("check").stdout
+    assert "over half of its max_connections (10)" in member.cli("check").stdout

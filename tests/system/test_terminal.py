@@ -40,7 +40,7 @@ def test_output_fits_and_its_advice_runs_as_printed(group):
     def advice(text, name):
         return re.search(rf"galera-lease {name}(\\\n|.)*", text)[0]
 
-    assert group.lease in unwrapped(typed("galera-lease list", 2)).partition("This host has: ")[2]
+    assert group.lease in unwrapped(typed("galera-lease unhold", 2)).partition("This host has: ")[2]
     verb(f"switchover --to m2 --reason '{REASON}'")
     history = verb("history")
     assert f"{REASON} (by ops@" in unwrapped(history) and history.count("its sidecar started") == 2
@@ -71,7 +71,7 @@ def test_output_fits_and_its_advice_runs_as_printed(group):
     overview = typed("galera-lease list --all", 2)
     assert re.search(rf"(?m)^WARN +{group.lease} +m2 ", overview) and re.search(r"FAIL +other +\?", overview)
     whole = typed("galera-lease list --all --long", 2)
-    assert "S VERSION" in whole and whole.count("Lease:") == 2
+    assert "S VERSION" in whole and whole.count("Lease:") == 1 and "other.conf" in whole
     verb("stop --reason test")
     typed(advice(verb("list", 3), "start"))
     assert group.wait_leader() is second

@@ -15,7 +15,7 @@ static void test_outcomes_of_the_last_release_are_decoded(void **)
         {OUTCOME_OPEN, .text = ""},
         {OUTCOME_DONE, .text = "done: the controller is stopped and the lease is given back"},
         {OUTCOME_UNKNOWN, .text = "unknown: the sidecar that had begun it ended"},
-        {OUTCOME_REFUSED, .text = "refused: there is no hold to end"},
+        {OUTCOME_REFUSED, OUTCOME_CAUSE_NEEDLESS, "refused: there is no hold to end"},
         {OUTCOME_REFUSED, OUTCOME_CAUSE_JOB, "refused: a job of a timer runs"},
         {OUTCOME_REFUSED, OUTCOME_CAUSE_UNREHEARSED,
          "refused: nothing was stopped, because m2 has failed to rehearse its claim on all its nodes: 1045"},

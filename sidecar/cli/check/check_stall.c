@@ -90,7 +90,8 @@ void check_current_stall(const struct check_facts *facts, struct findings *f)
         if (facts->nodes[i].freshness.stale_ms > 0)
             findings_add(f, FINDING_WARN, "stall", facts->nodes[i].endpoint, FRESHNESS_REMEDY,
                          "this node is behind: its last write of the lease is %" PRIu64 " s old",
-                         facts->nodes[i].freshness.stale_ms / 1000);
+                         facts->nodes[i].freshness.stale_ms / 1000)
+                ->code = "node-behind";
 }
 
 /* ---------------------------------------------------------------- protection */

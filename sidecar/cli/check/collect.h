@@ -12,18 +12,21 @@
 struct collect_login {
     const struct config *config;
     const char *password;
-    uint64_t limit_ns; /* for everything asked through one connection */
+    uint64_t limit_ns; /* for everything asked about one lease through one connection */
     uint64_t watch_ns; /* in addition, for freshness_watch() */
 };
 
-/* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */
-void collect_nodes(const struct collect_login *login, struct check_facts *facts);
+/*
+ * Queries all endpoints in parallel, so a silent endpoint does not delay the others. @logins and @facts have
+ * one item for each of @count leases. Each node is examined once, and so is each login on it.
+ */
+void collect_nodes(const struct collect_login logins[], struct check_facts facts[], size_t count);
 
 /* For init: reads only the catalog of each endpoint, after that node has applied all earlier changes. */
 void collect_catalogs(const struct collect_login *login, struct check_facts *facts);
 
-/* Reads the contents of the database through one usable endpoint. */
-void collect_database(const struct collect_login *login, struct check_facts *facts);
+/* Reads the contents of the database through one usable endpoint. Leases with one login share that. */
+void collect_database(const struct collect_login logins[], struct check_facts facts[], size_t count);
 
 /*
  * Tries the HTTP ports of the other members, if this member also serves HTTP to other hosts. Blocks for one

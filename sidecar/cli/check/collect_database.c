@@ -18,6 +18,7 @@
 #include "database/sql/drill.h"
 #include "database/sql/pulse.h"
 #include "database/sql/verb_sql.h"
+#include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/heap.h"
@@ -88,7 +89,8 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
-static void query_setup(struct blocking *db, const char *lease, struct database_facts *d)
+/* What is the same for each lease. */
+static void query_setup(struct blocking *db, struct database_facts *d)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
@@ -99,8 +101,18 @@ static void query_setup(struct blocking *db, const char *lease, struct database_
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';
     finish_part(db, d, FACTS_PART_CLUSTER);
-    d->pulse_readable = pulse_readable(db, lease);
-    finish_part(db, d, FACTS_PART_PULSE);
+}
+
+static void copy_setup(struct database_facts *d, const struct database_facts *from)
+{
+    d->selftest = from->selftest;
+    d->tables_read = from->tables_read;
+    d->cluster_recorded = from->cluster_recorded;
+    HEAP_FOREACH (t, from->tables, from->table_count)
+        *HEAP_ADD(d->tables, d->table_count) =
+            (struct table_facts){heap_printable(t->name), heap_printable(t->engine), t->primary_key};
+    for (enum facts_part part = FACTS_PART_CONNECTION; part <= FACTS_PART_CLUSTER; part++)
+        d->unknown[part] = from->unknown[part];
 }
 
 /* The watch has a time limit of its own, because it needs more than all the queries together. */
@@ -159,7 +171,7 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
 }
 
 /* NULL: no endpoint is usable. */
-static struct blocking *connect_to(const struct node_facts *n, const struct collect_login *l,
+static struct blocking *connect_to(const struct node_facts *n, const struct collect_login *l, bool bulk,
                                    struct problem *ret_failure)
 {
     struct blocking *db = NULL;
@@ -172,7 +184,7 @@ static struct blocking *connect_to(const struct node_facts *n, const struct coll
     k.password = l->password;
     k.limit_ns = l->limit_ns;
     k.require_lease_support = false;
-    k.bulk = l->config->sync.count > 0;
+    k.bulk = bulk;
     k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
     int r = blocking_open(&k, &db, &error);
 
@@ -182,28 +194,74 @@ static struct blocking *connect_to(const struct node_facts *n, const struct coll
     return db;
 }
 
-static void query_database(struct blocking *db, const struct collect_login *l, struct database_facts *d)
+/* The lease's own facts about the usable node at @endpoint; NULL: it has none. */
+static const struct node_facts *find_node(const struct check_facts *facts, const char *endpoint)
 {
-    d->server = *blocking_facts(db);
-    query_setup(db, l->config->name, d);
-    blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
-                            lease_timing_slowest_renew_ns(&l->config->timing));
-    query_lease(db, l, d);
+    FACTS_FOREACH_NODE (n, facts)
+        if (strcmp(n->endpoint, endpoint) == 0 && facts_node_usable(facts, n))
+            return n;
+    return NULL;
 }
 
-void collect_database(const struct collect_login *l, struct check_facts *facts)
+/* @db NULL: there is no connection. */
+static void query_database(struct blocking *db, const struct collect_login *l, struct check_facts *facts)
 {
-    const struct node_facts *n = choose_node(facts);
-    _cleanup_(blocking_closep) struct blocking *db =
-        connect_to(n, l, &facts->database.unknown[FACTS_PART_CONNECTION]);
+    struct unreadable_list *outer = unreadable_keep_notes(&facts->unreadable);
+    struct database_facts *d = &facts->database;
 
-    facts->database.endpoint = n ? n->endpoint : NULL;
     if (db) {
-        facts->database.connected = true;
-        facts->database.schema = choose_schema(facts, n);
-        query_database(db, l, &facts->database);
+        d->connected = true;
+        d->schema = choose_schema(facts, find_node(facts, d->endpoint));
+        d->server = *blocking_facts(db);
+        d->pulse_readable = pulse_readable(db, l->config->name);
+        finish_part(db, d, FACTS_PART_PULSE);
+        query_lease(db, l, d);
     }
     collect_sync(db, facts);
+    unreadable_keep_notes(outer);
+}
+
+/* Reads the first lease, and each later one that can use its connection. Those get their endpoint. */
+static void collect_batch(const struct collect_login logins[], struct check_facts facts[], size_t count)
+{
+    const struct node_facts *n = choose_node(facts);
+    _cleanup_(freep) size_t *batch = NULL;
+    size_t size = 0;
+    bool bulk = false;
+
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || (n && !facts[i].database.endpoint && find_node(&facts[i], n->endpoint) &&
+                       config_logs_in_alike(logins[0].config, logins[i].config))) {
+            *HEAP_ADD(batch, size) = i;
+            facts[i].database.endpoint = n ? n->endpoint : NULL;
+            bulk = bulk || logins[i].config->sync.count > 0;
+        }
+    _cleanup_(blocking_closep) struct blocking *db =
+        connect_to(n, logins, bulk, &facts->database.unknown[FACTS_PART_CONNECTION]);
+
+    if (db)
+        query_setup(db, &facts->database);
+    for (size_t i = 0; db && i < size; i++)
+        config_follow(logins[batch[i]].config, db);
+    for (size_t i = 0; i < size; i++) {
+        if (size > 1)
+            advice_set_config(logins[batch[i]].config->file);
+        if (i > 0)
+            copy_setup(&facts[batch[i]].database, &facts->database);
+        if (i > 0 && db)
+            blocking_set_timeout(db, logins[batch[i]].limit_ns);
+        query_database(db, &logins[batch[i]], &facts[batch[i]]);
+    }
+}
+
+void collect_database(const struct collect_login logins[], struct check_facts facts[], size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!facts[i].database.endpoint) {
+            if (count > 1)
+                advice_set_config(logins[i].config->file);
+            collect_batch(logins + i, facts + i, count - i);
+        }
 }
 
 /* ---------------------------------------------------------------- the members' HTTP ports */
@@ -284,7 +342,8 @@ void collect_http(struct check_facts *facts)
         bool other = strcmp(m->member.name, facts->config->member) != 0;
 
         fds[i] = (struct pollfd){.fd = -1, .events = POLLOUT};
-        if (!other || m->http_port == 0 || m->address[0] == '\0')
+        if (!other || m->http_port == 0 || m->address[0] == '\0' ||
+            rows_member_silent(m, facts_ttl_ms(facts), &d->row))
             continue;
         fds[i].fd = start_connect(m);
         d->http_unreachable[i] = fds[i].fd >= 0 || errno != EAGAIN; /* until it answers */

@@ -42,14 +42,30 @@ struct first_views {
     _Atomic uint64_t latest_ns;
 };
 
+/* One lease's facts about the node. */
+struct node_job {
+    const struct collect_login *login;
+    struct node_facts *node;
+    const struct node_job *first; /* of the jobs with this login */
+};
+
+/* One thread for each endpoint. */
 struct node_probe {
     struct first_views *first_views;
     struct server_mutex *mutexes; /* shared; as many as there are endpoints */
-    const struct collect_login *login;
-    struct node_facts *node;
+    struct node_job *jobs;
+    size_t job_count;
+    bool has_first_view;
+    const struct node_facts *examined, *silent; /* what an earlier login has found; else NULL */
     struct thread thread;
     bool thread_started;
 };
+
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares @job
+#define JOBS_FOREACH(job, p, first_job)                                                                      \
+    HEAP_FOREACH (job, (p)->jobs, (p)->job_count)                                                            \
+        if ((job)->first == (first_job))
+// NOLINTEND(bugprone-macro-parentheses)
 
 static const char *find_lookup_error(const char *text)
 {
@@ -244,8 +260,6 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     struct lease_row row;
     bool found = false;
 
-    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
-                            lease_timing_slowest_renew_ns(&c->timing));
     if (blocking_read_lease(db, false, c->name, &row, &found) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
@@ -269,8 +283,11 @@ static unsigned try_access(struct blocking *db, const char *lease, bool as_sidec
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {};
 
-    /* It is sent as a read, which does not wait in a stall. Its answer has no table. */
-    int r = blocking_query(db, false, FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar), &t, &error);
+    /* It is sent as a read, which does not wait in a stall. */
+    const char *sql = blocking_dialect(db)->block_begin[0]
+                          ? FORMAT(256, NODE_ACCESS_IN_BLOCK_SQL, lease, as_sidecar)
+                          : FORMAT(256, NODE_ACCESS_SQL, lease, as_sidecar);
+    int r = blocking_query(db, false, sql, &t, &error);
 
     if (r == BLOCKING_OK || r == BLOCKING_MALFORMED)
         return 0;
@@ -279,16 +296,28 @@ static unsigned try_access(struct blocking *db, const char *lease, bool as_sidec
     return error.error ?: CR_UNKNOWN_ERROR;
 }
 
-/* No lease has the name "". */
-static enum lease_access read_access(struct blocking *db, const char *lease, struct problem *failure)
+/* No lease has the name "". @of_account: the result for another lease, if there is one. */
+static enum lease_access read_access(struct blocking *db, const char *lease, enum lease_access of_account,
+                                     struct problem *failure)
 {
     if (try_access(db, lease, true, failure) == ER_PROCACCESS_DENIED_ERROR)
         return LEASE_ACCESS_DENIED;
+    if (of_account == LEASE_ACCESS_CONFINED || of_account == LEASE_ACCESS_OTHERS_TOO)
+        return of_account;
     switch (try_access(db, "", false, failure)) {
     case 0: return LEASE_ACCESS_OTHERS_TOO;
     case ER_PROCACCESS_DENIED_ERROR: return LEASE_ACCESS_CONFINED;
     default: return LEASE_ACCESS_UNKNOWN;
     }
+}
+
+static void read_access_if_known(struct blocking *db, const char *lease, struct node_facts *n)
+{
+    struct catalog_facts *c = &n->catalog;
+
+    if (c->read && n->server.schema != WORKER_SCHEMA_NONE && n->server.schema_age != SCHEMA_AGE_PREVIOUS &&
+        !c->schema_failure.text[0])
+        c->access = read_access(db, lease, c->access, &c->grants_failure);
 }
 
 static void read_catalog(struct blocking *db, const char *lease, struct node_facts *n)
@@ -303,13 +332,12 @@ static void read_catalog(struct blocking *db, const char *lease, struct node_fac
     collect_take_failure(db, &c->grants_failure);
     schema_inventory_read(db, &c->schema);
     collect_take_failure(db, &c->schema_failure);
-    if (n->server.schema_age != SCHEMA_AGE_PREVIOUS && !c->schema_failure.text[0])
-        c->access = read_access(db, lease, &c->grants_failure);
+    read_access_if_known(db, lease, n);
 }
 
 static void probe_catalog(void *userdata)
 {
-    const struct node_probe *p = userdata;
+    const struct node_job *p = ((const struct node_probe *)userdata)->jobs;
     struct node_facts *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(table_freep) struct table *t = NULL;
@@ -333,10 +361,10 @@ static void probe_catalog(void *userdata)
 }
 
 /* The second readings wait until the clock's rate shows, and the views of all nodes overlap. */
-static void await_second_readings(const struct node_probe *p)
+static void await_second_readings(const struct node_probe *p, const struct node_job *job)
 {
-    const struct clock_sample *s = &p->node->samples[0];
-    const struct wait wait = wait_for(min_u64(p->login->limit_ns / 4, READINGS_GAP_MAX_NS), OTHERS_POLL_NS);
+    const struct clock_sample *s = &job->node->samples[0];
+    const struct wait wait = wait_for(min_u64(job->login->limit_ns / 4, READINGS_GAP_MAX_NS), OTHERS_POLL_NS);
 
     while (p->first_views->missing > 0)
         if (!wait_again(&wait))
@@ -347,94 +375,240 @@ static void await_second_readings(const struct node_probe *p)
     wait_pause(clocks_until_ns(min_u64(needed_ns, wait.until_ns)));
 }
 
-static void probe_node(void *userdata)
+/* The other probes need not wait for this one any more. */
+static void pass_first_view(struct node_probe *p)
 {
-    struct node_probe *p = userdata;
-    struct node_facts *n = p->node;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {};
-    int r = open_node(p->login, n, false, &db, &error);
+    p->first_views->missing -= !p->has_first_view;
+    p->has_first_view = true;
+}
 
-    set_failure(&n->failure, &error);
-    n->timed_out = r == BLOCKING_TIMEOUT;
-    if (r != BLOCKING_OK) {
-        p->first_views->missing--;
-        return;
-    }
-    n->reached = true;
-    n->server = *blocking_facts(db);
+/* What is the same for each login. */
+static void examine_server(struct blocking *db, struct node_probe *p, const struct node_job *job)
+{
+    struct node_facts *n = job->node;
+
     query_clock(db, n);
     struct component_view first = query_view(db);
 
     p->first_views->latest_ns = clocks_boot_ns();
-    p->first_views->missing--;
+    pass_first_view(p);
     query_values(db, n, NODE_SETTINGS_SQL);
     query_long_value(db, n, "init_connect", NODE_INIT_CONNECT_SQL);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
     if (blocking_dialect(db)->has_wsrep)
         query_long_value(db, n, "wsrep_provider_options", NODE_PROVIDER_OPTIONS_SQL);
-    await_second_readings(p);
+    await_second_readings(p, job);
     if (n->sample_count == 1)
         query_clock(db, n);
     struct component_view second = query_view(db);
 
     n->view = merge_views(&first, &second);
-    if (n->server.primary && !schema_age_is_unusable(n->server.schema_age)) {
-        read_stall_facts(db, p->login->config, n);
-        if (!blocking_has_failed(db)) /* else it would wait for the same lock */
-            n->connections = connections_read(db, p->login->config->user, 0);
-    }
+    p->examined = blocking_has_failed(db) ? NULL : n;
+}
+
+static bool can_show_leases(const struct node_facts *n)
+{
+    return n->server.primary && !schema_age_is_unusable(n->server.schema_age);
+}
+
+static void take_node_failure(struct blocking *db, struct node_facts *n)
+{
     if (!n->server.primary &&
         blocking_error(db)->non_primary) /* the missing quorum is a finding of its own */
         blocking_take_error(db);
     collect_take_failure(db, &n->unknown);
     n->blocked = n->unknown.code == ER_LOCK_WAIT_TIMEOUT || n->unknown.code == ER_STATEMENT_TIMEOUT ||
                  n->unknown.code == CR_SERVER_LOST;
+}
+
+static void examine_first_lease(struct blocking *db, const struct config *c, struct node_facts *n)
+{
+    if (can_show_leases(n)) {
+        read_stall_facts(db, c, n);
+        if (!blocking_has_failed(db)) /* else it would wait for the same lock */
+            n->connections = connections_read(db, c->user, 0);
+    }
+    take_node_failure(db, n);
     if (!n->blocked)
-        read_catalog(db, p->login->config->name, n);
-    db = blocking_close(db); /* one connection at a time */
-    n->lookup_error = find_lookup_error(n->endpoint);
-    if (n->freshness.stale_ms > 0)
-        return; /* the test write would only hang */
+        read_catalog(db, c->name, n);
+}
+
+/* After a failure, the rest is unknown for this lease, too. */
+static void examine_next_lease(struct blocking *db, const struct node_job *job,
+                               const struct node_facts *previous)
+{
+    struct node_facts *n = job->node;
+
+    facts_copy_node(n, previous);
+    n->freshness = (struct freshness){};
+    n->survey = (struct cluster_view){};
+    n->pulse_refused = false;
+    n->pulse_failure = (struct problem){};
+    if (!n->reached || n->blocked) {
+        n->catalog.access = LEASE_ACCESS_UNKNOWN;
+        return;
+    }
+    blocking_set_timeout(db, job->login->limit_ns);
+    if (can_show_leases(n))
+        read_stall_facts(db, job->login->config, n);
+    take_node_failure(db, n);
+    if (!n->blocked)
+        read_access_if_known(db, job->login->config->name, n);
+    else
+        n->catalog.access = LEASE_ACCESS_UNKNOWN;
+}
+
+static void test_write(const struct node_probe *p, const struct node_job *first)
+{
+    struct node_facts *n = first->node;
+
+    JOBS_FOREACH(job, p, first)
+    if (job->node->freshness.stale_ms > 0)
+        return; /* it would only hang */
     pthread_mutex_t *lock = find_or_assign_mutex(p->mutexes, n->server.instance);
 
     pthread_mutex_lock(lock);
-    probe_replication(p->login, n);
+    probe_replication(first->login, n);
     pthread_mutex_unlock(lock);
-}
-
-static void probe_all(const struct collect_login *l, struct check_facts *facts, void (*probe)(void *))
-{
-    struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
-    struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
-    struct first_views first_views = {.missing = l->config->endpoint_count};
-
-    for (size_t i = 0; i < CONFIG_ENDPOINTS_MAX; i++)
-        mutexes[i] = (struct server_mutex){.lock = PTHREAD_MUTEX_INITIALIZER};
-    facts->node_count = l->config->endpoint_count;
-    for (size_t i = 0; i < facts->node_count; i++) {
-        facts->nodes[i].endpoint = l->config->endpoints[i];
-        node_probe[i] = (struct node_probe){
-            .first_views = &first_views, .mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
-        node_probe[i].thread_started =
-            thread_start(&node_probe[i].thread, probe, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
-        if (!node_probe[i].thread_started)
-            probe(&node_probe[i]);
+    JOBS_FOREACH(job, p, first)
+    {
+        job->node->unusable = n->unusable;
+        if (!job->node->unknown.text[0])
+            job->node->unknown = n->unknown;
     }
-    for (size_t i = 0; i < facts->node_count; i++)
-        if (node_probe[i].thread_started)
-            thread_stop_and_join(&node_probe[i].thread, THREAD_FOREVER);
 }
 
-void collect_nodes(const struct collect_login *l, struct check_facts *facts)
+/* NULL: the node's facts say why. */
+static struct blocking *log_in(struct node_probe *p, const struct node_job *job)
 {
-    facts->password_short = !password_tls_is_long_enough(l->password ?: "");
-    facts->connector_old = !password_tls_is_supported();
-    probe_all(l, facts, probe_node);
+    struct node_facts *n = job->node;
+    struct blocking *db = NULL;
+    struct blocking_error error = {};
+
+    if (p->silent) {
+        facts_copy_node(n, p->silent);
+        return NULL;
+    }
+    n->timed_out = open_node(job->login, n, false, &db, &error) == BLOCKING_TIMEOUT;
+    set_failure(&n->failure, &error);
+    n->reached = db != NULL;
+    p->silent =
+        !db && (n->timed_out || error.error == CR_CONN_HOST_ERROR || error.error == CR_CONNECTION_ERROR)
+            ? n
+            : NULL;
+    if (db)
+        n->server = *blocking_facts(db);
+    else
+        pass_first_view(p);
+    return db;
+}
+
+static void probe_login(struct node_probe *p, const struct node_job *first)
+{
+    _cleanup_(blocking_closep) struct blocking *db = log_in(p, first);
+    struct node_facts *n = first->node;
+    const struct node_facts *previous = n;
+
+    if (db) {
+        if (p->examined)
+            facts_copy_readings(n, p->examined);
+        else
+            examine_server(db, p, first);
+        JOBS_FOREACH(job, p, first)
+        config_follow(job->login->config, db);
+        examine_first_lease(db, first->login->config, n);
+        n->lookup_error = find_lookup_error(n->endpoint);
+    }
+    JOBS_FOREACH(job, p, first)
+    if (job != first) {
+        examine_next_lease(db, job, previous);
+        previous = job->node;
+    }
+    db = blocking_close(db); /* one connection at a time */
+    if (n->reached)
+        test_write(p, first);
+}
+
+static void probe_node(void *userdata)
+{
+    struct node_probe *p = userdata;
+
+    HEAP_FOREACH (job, p->jobs, p->job_count)
+        if (job->first == job)
+            probe_login(p, job);
+}
+
+/* ---------------------------------------------------------------- all endpoints */
+
+struct probes {
+    struct node_probe *list;
+    size_t count;
+};
+
+static void add_job(struct probes *probes, const struct collect_login *login, struct node_facts *n)
+{
+    size_t i = 0;
+
+    while (i < probes->count && strcmp(probes->list[i].jobs->node->endpoint, n->endpoint) != 0)
+        i++;
+    struct node_probe *p = i < probes->count ? &probes->list[i] : HEAP_ADD(probes->list, probes->count);
+
+    *HEAP_ADD(p->jobs, p->job_count) = (struct node_job){login, n};
+}
+
+static void join_logins(struct node_probe *p)
+{
+    for (struct node_job *job = p->jobs; job < p->jobs + p->job_count; job++) {
+        job->first = p->jobs;
+        while (!config_logs_in_alike(job->first->login->config, job->login->config))
+            job->first++;
+    }
+}
+
+static void probe_all(const struct collect_login logins[], struct check_facts facts[], size_t count,
+                      void (*probe)(void *))
+{
+    struct probes probes = {};
+
+    for (size_t i = 0; i < count; i++) {
+        facts[i].node_count = logins[i].config->endpoint_count;
+        for (size_t k = 0; k < facts[i].node_count; k++) {
+            facts[i].nodes[k].endpoint = logins[i].config->endpoints[k];
+            add_job(&probes, &logins[i], &facts[i].nodes[k]);
+        }
+    }
+    _cleanup_(freep) struct server_mutex *mutexes = NULL;
+    struct first_views first_views = {.missing = probes.count};
+
+    for (size_t made = 0; made < probes.count;)
+        HEAP_ADD(mutexes, made)->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    for (struct node_probe *p = probes.list; p && p < probes.list + probes.count; p++) {
+        p->first_views = &first_views;
+        p->mutexes = mutexes;
+        join_logins(p);
+        p->thread_started = thread_start(&p->thread, probe, p, THREAD_DEFAULT_STACK) == 0;
+        if (!p->thread_started)
+            probe(p);
+    }
+    for (struct node_probe *p = probes.list; p && p < probes.list + probes.count; p++) {
+        if (p->thread_started)
+            thread_stop_and_join(&p->thread, THREAD_FOREVER);
+        free(p->jobs);
+    }
+    free(probes.list);
+}
+
+void collect_nodes(const struct collect_login logins[], struct check_facts facts[], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        facts[i].password_short = !password_tls_is_long_enough(logins[i].password ?: "");
+        facts[i].connector_old = !password_tls_is_supported();
+    }
+    probe_all(logins, facts, count, probe_node);
 }
 
 void collect_catalogs(const struct collect_login *l, struct check_facts *facts)
 {
-    probe_all(l, facts, probe_catalog);
+    probe_all(l, facts, 1, probe_catalog);
 }

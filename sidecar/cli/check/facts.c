@@ -62,6 +62,30 @@ void facts_deinit(struct check_facts *facts)
     memset(facts, 0, sizeof *facts);
 }
 
+void facts_copy_readings(struct node_facts *to, const struct node_facts *from)
+{
+    HEAP_FOREACH (value, from->values, from->value_count)
+        *HEAP_ADD(to->values, to->value_count) =
+            (struct node_value){heap_printable(value->name), heap_printable(value->text)};
+    to->sample_count = from->sample_count;
+    memcpy(to->samples, from->samples, sizeof to->samples);
+    to->view = from->view;
+}
+
+void facts_copy_node(struct node_facts *to, const struct node_facts *from)
+{
+    const char *endpoint = to->endpoint;
+
+    *to = *from;
+    to->endpoint = endpoint;
+    to->values = NULL;
+    to->catalog.grants = NULL;
+    to->value_count = to->catalog.grant_count = 0;
+    facts_copy_readings(to, from);
+    for (size_t i = 0; i < from->catalog.grant_count; i++)
+        *HEAP_ADD(to->catalog.grants, to->catalog.grant_count) = heap_printable(from->catalog.grants[i]);
+}
+
 void facts_set_read_failure(struct problem *ret, unsigned error, enum answer_stage stage, const char *text)
 {
     bool timed_out = error == 0 || error == ER_LOCK_WAIT_TIMEOUT || error == ER_STATEMENT_TIMEOUT ||

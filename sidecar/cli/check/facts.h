@@ -258,6 +258,10 @@ struct check_facts {
 /* Leaves zeroed facts. */
 void facts_deinit(struct check_facts *facts);
 
+/* These copy into zeroed facts: the node's settings, status, clock and component; or all but its endpoint. */
+void facts_copy_readings(struct node_facts *to, const struct node_facts *from);
+void facts_copy_node(struct node_facts *to, const struct node_facts *from);
+
 /* Describes a read that has failed, and what to do about that. */
 void facts_set_read_failure(struct problem *ret, unsigned error, enum answer_stage stage, const char *text);
 

@@ -5,6 +5,7 @@
 #include "cli/inspect/local_status.h"
 #include "config/sync.h"
 #include "database/blocking/report_read.h"
+#include "database/sql/drain.h"
 #include "database/sql/sync_sql.h"
 #include "database/sql/verb_sql.h"
 #include "optional/files/busiest.h"
@@ -15,17 +16,17 @@
 static void read_renewal_and_hold(struct blocking *db, const char *lease, struct lease_summary *s)
 {
     enum { UNRENEWED_MS, HOLD };
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, RENEWAL_SQL, lease, lease, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_lease(db, lease, RENEWAL_SQL, lease);
 
     table_u64(t, 0, UNRENEWED_MS, &s->unrenewed_ms);
-    s->unrenewed_ms = sightings_lease_age_ms(blocking_sightings(db), s->unrenewed_ms);
+    s->unrenewed_ms = blocking_lease_age_ms(db, lease, s->unrenewed_ms);
     rows_hold_decode(t, HOLD, &s->hold);
 }
 
 static void read_block(struct blocking *db, const char *lease, struct lease_summary *s)
 {
     enum { STOPPED_AT, STOPPED_BY, STOP_REASON, RETIRED_AT };
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, STOP_SQL, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_lease(db, lease, STOP_SQL, lease);
 
     utf8_copy(s->stopped_at, sizeof s->stopped_at, table_text(t, 0, STOPPED_AT));
     utf8_copy(s->stopped_by, sizeof s->stopped_by, table_text(t, 0, STOPPED_BY));
@@ -33,15 +34,23 @@ static void read_block(struct blocking *db, const char *lease, struct lease_summ
     utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
 }
 
+static void read_drains(struct blocking *db, const char *lease, struct lease_summary *s)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_lease(db, lease, DRAINS_SQL, lease);
+
+    for (; t && s->drain_count < t->rows && s->drain_count < SUMMARY_DRAINS_MAX; s->drain_count++)
+        rows_drain_decode(t, s->drain_count, 0, &s->drains[s->drain_count]);
+}
+
 /* The last release's schema knows neither the kind of a lease nor its jobs. */
 static void read_jobs(struct blocking *db, const struct config *c, struct lease_summary *s)
 {
     s->is_for_commands = config_driver(c)->starts_once;
-    if (blocking_facts(db)->schema_age != SCHEMA_AGE_CURRENT || (!s->is_for_commands && !config_has_timer(c)))
+    if (blocking_facts(db)->schema_age != SCHEMA_AGE_CURRENT || !config_may_have_jobs(c))
         return;
     _cleanup_(table_freep) struct table *kind =
-        s->is_for_commands ? blocking_query_or_null(db, COMMAND_LEASE_SQL, c->name) : NULL;
-    _cleanup_(table_freep) struct table *jobs = blocking_query_or_null(db, JOBS_READ_SQL, c->name);
+        s->is_for_commands ? blocking_query_lease(db, c->name, COMMAND_LEASE_SQL, c->name) : NULL;
+    _cleanup_(table_freep) struct table *jobs = blocking_query_lease(db, c->name, JOBS_READ_SQL, c->name);
 
     if (blocking_error(db)->error == ER_VIEW_INVALID) /* one of its tables is missing, and check says so */
         blocking_take_error(db);
@@ -76,7 +85,7 @@ static void read_busiest_file(struct blocking *db, const struct config *c, struc
 
     if (c->sync.count == 0 || summary->mode != SYNC_MODE_ON || !summary->usage.known)
         return;
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_BUSIEST_SQL, c->name);
+    _cleanup_(table_freep) struct table *t = blocking_query_lease(db, c->name, SYNC_BUSIEST_SQL, c->name);
     const struct table_cell *cell = table_cell(t, 0, 0);
 
     config_get_sync(c, &options);
@@ -103,11 +112,14 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
     if (row->syncs || c->sync.count > 0)
         lease_facts_read_sync(db, c, files);
     read_jobs(db, c, summary);
+    if (summary->is_for_commands)
+        read_drains(db, c->name, summary);
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);
     if (rows_lease_is_blocked(row))
         read_block(db, c->name, summary);
-    _cleanup_(table_freep) struct table *alarms = blocking_query_or_null(db, OPEN_ALARM_KINDS_SQL, c->name);
+    _cleanup_(table_freep) struct table *alarms =
+        blocking_query_lease(db, c->name, OPEN_ALARM_KINDS_SQL, c->name);
 
     open_alarms_decode(alarms, &summary->alarms);
     blocking_read_crash_loop(db, c->name, crash_loop_window(&c->timing, c->restart_window_ns),

@@ -211,3 +211,10 @@ bool status_file_disk_full(const char *run_dir)
 
     return (v.f_blocks > 0 && blocks * v.f_frsize < STATUS_FILE_MAX) || (v.f_files > 0 && v.f_favail == 0);
 }
+
+const char *local_status_member(const struct config *c, char ret[LEASE_NAME_MAX + 1])
+{
+    const struct local_status status = local_status_running(c);
+
+    return strcpy(ret, status.member[0] ? status.member : c->member);
+}

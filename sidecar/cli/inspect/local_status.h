@@ -57,5 +57,8 @@ struct local_status local_status_trusted(const struct config *config);
 json_t *local_status_read(const struct config *config, struct local_status *ret);
 struct local_status local_status_decode(const json_t *json);
 
+/* This host's name in the lease. A running sidecar keeps it when the host gets a new one (R10.4). */
+const char *local_status_member(const struct config *config, char ret[LEASE_NAME_MAX + 1]);
+
 /* Is @run_dir too full for status.json? Then the status of a healthy sidecar is stale. */
 bool status_file_disk_full(const char *run_dir);

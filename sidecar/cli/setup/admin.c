@@ -16,6 +16,7 @@
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/format.h"
+#include "util/wordlist.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];
 static char last_user[ENDPOINT_USER_MAX + 1] = "root";
@@ -63,7 +64,8 @@ static int print_denied(const struct cli_options *o, const struct blocking_error
                  "check --user and --password-file. The account may not exist, or may need another "
                  "password, another OS user or TLS",
                  e->endpoint, e->text);
-    admin_advise_dba(o);
+    if (!wordlist_has("list history delete", o->verb ?: ""))
+        admin_advise_dba(o);
     return CLI_UNREACHABLE;
 }
 

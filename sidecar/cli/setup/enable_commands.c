@@ -133,6 +133,7 @@ int enable_commands(struct plan *plan, struct session *s, struct first_host *fir
     if (r != CLI_OK)
         return r;
     enable_config_plan(plan, edit);
+    plan_remove(plan, FORMAT(PATH_MAX, SERVICE_LEFT_MARK, c->name));
     plan_call_quietly(plan, require_lease, s);
     plan_call_quietly(plan, verify_readable, c);
     plan_owner(plan, c, &owner, c->command_user);
@@ -152,6 +153,8 @@ int disable_commands(struct session *s, json_t *lines)
     struct owner owner = {c->password_file, 0};
 
     plan_owner(&plan, c, &owner, "root");
+    plan_write(&plan, FORMAT(PATH_MAX, SERVICE_LEFT_MARK, c->name),
+               PLAN_FILE_HEADER "disable, so that enable --all skips this lease.\n");
     int r = plan_run(&plan, s->options->dry_run);
 
     if (r == CLI_OK && !s->options->dry_run)

@@ -45,8 +45,8 @@ void enable_notes_print(const struct config *c)
     if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
         return;
     facts.config = c;
-    collect_nodes(&login, &facts);
-    collect_database(&login, &facts);
+    collect_nodes(&login, &facts, 1);
+    collect_database(&login, &facts, 1);
     explicit_bzero(password, sizeof password);
     if (!facts_any_node_usable(&facts) || fails_to_verify_a_node(&facts))
         check_endpoints(&facts, &findings);

@@ -33,7 +33,7 @@ int enable_room_verify(struct session *admin)
     struct fullest_node fullest = {.user = c->user};
     char remedy[128];
 
-    if (!used) /* the first lease: its six connections are not worth a login on each node */
+    if (!used) /* the first lease: its few connections are not worth a login on each node */
         read_node(admin->db, &fullest);
     else if (!table_equals(used, 0, 0, "1"))
         node_visit_all(admin, read_node, &fullest);

@@ -48,6 +48,9 @@ bool setup_probe_node(const struct config *config, const char *text, const char 
 
 /* The rest is in setup_probe.c. */
 
+/* admin_connect() without a configuration: to the server that the flags name, or else to this host's. */
+int setup_connect(struct session *admin);
+
 /* Finds the server, and fills in endpoints, address and ttl. @ca: the file with the servers' CA; "": none. */
 int setup_probe(struct session *admin, struct config *values, char *ca, size_t size);
 

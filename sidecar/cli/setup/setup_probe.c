@@ -400,23 +400,29 @@ static int find_ttl(struct session *admin, struct config *s)
     return r;
 }
 
-int setup_probe(struct session *admin, struct config *s, char *ca, size_t size)
+int setup_connect(struct session *admin)
 {
     const struct cli_options *o = admin->options;
-    struct config *login = admin->config; /* it has no name until the planned one is loaded */
-    const struct blocking *db = admin->db;
+    struct config *login = admin->config; /* it has no name until a configuration is loaded */
 
-    if (!find_server(o, s->endpoints[0], sizeof s->endpoints[0]))
+    if (!find_server(o, login->endpoints[0], sizeof login->endpoints[0]))
         return CLI_USAGE;
-    s->endpoint_count = 1;
-    strcpy(login->endpoints[0], s->endpoints[0]);
     login->tls = o->given->tls;
     strcpy(login->tls_proof_for, SETUP_USER); /* a DBA's script has created its proof account */
     strcpy(login->tls_fingerprint, o->given->tls_fingerprint);
     login->experimental_pxc = o->given->experimental_pxc;
     strcpy(login->tls_ca, o->given->tls_ca);
-    int r = admin_connect(admin);
+    return admin_connect(admin);
+}
 
+int setup_probe(struct session *admin, struct config *s, char *ca, size_t size)
+{
+    const struct cli_options *o = admin->options;
+    const struct blocking *db = admin->db;
+    int r = setup_connect(admin);
+
+    strcpy(s->endpoints[0], admin->config->endpoints[0]);
+    s->endpoint_count = 1;
     if (r != CLI_OK)
         return r;
     if (!blocking_facts(db)->galera)

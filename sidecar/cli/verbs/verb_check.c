@@ -15,7 +15,8 @@
 #include "cli/inspect/local_status.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
-#include "cli/session.h"
+#include "cli/site/site.h"
+#include "cli/site/site_findings.h"
 #include "cli/terminal.h"
 #include "controller/hook/hook.h"
 #include "util/advice.h"
@@ -86,7 +87,7 @@ static bool begins_passed_topic(const struct findings *f, size_t index)
     return true;
 }
 
-static void print_passed_topics(const struct findings *f)
+static void print_passed_topics(const struct findings *f, const char *command)
 {
     _cleanup_(freep) char *topics = NULL;
 
@@ -96,7 +97,7 @@ static void print_passed_topics(const struct findings *f)
     if (topics)
         printf("OK    %s\n", topics);
     if (f->level_counts[FINDING_OK] > 0)
-        printf(advise("To see all that passed: {check --long}\n"));
+        printf("To see all that passed: %s\n", command);
 }
 
 /* The worst findings come first. */
@@ -110,7 +111,7 @@ static void print_for_terminal(const char *lease, const struct findings *f, int 
             if ((int)f->list[i].level == level)
                 print_finding(&f->list[i]);
     if (!with_passed)
-        print_passed_topics(f);
+        print_passed_topics(f, advise("{check --long}"));
 }
 
 /* The JSON has only OK, SKIP, WARN and FAIL. A note is printed as OK; only its remedy sets it apart. */
@@ -119,7 +120,7 @@ static const char *json_level(enum finding_level level)
     return finding_level_name(level == FINDING_NOTE ? FINDING_OK : level);
 }
 
-static int print_json(const char *lease, const struct findings *f, int code)
+static json_t *result_json(const char *lease, const struct findings *f, int code)
 {
     json_t *list = json_array();
     _cleanup_(freep) char *text = format_summary(f);
@@ -129,21 +130,17 @@ static int print_json(const char *lease, const struct findings *f, int code)
                               json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level", json_level(one->level),
                                         "topic", one->topic, "where", one->where, "text", one->text, "fix",
                                         one->remedy, "code", one->code));
-    return output_json(stdout,
-                       json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
-                                 "exit", code, "summary", text, "findings", list));
+    return json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code), "exit",
+                     code, "summary", text, "findings", list);
 }
 
-static int print_result(const struct cli_options *o, const char *lease, const struct findings *f,
-                        bool unreadable_password)
+static int print_result(const struct cli_options *o, const char *lease, const struct findings *f, int code)
 {
-    int code = exit_code(f, unreadable_password);
-
     if (!o->json && terminal_is_stdout())
         print_for_terminal(lease, f, code, o->long_list);
     else if (!o->json)
         print_text(lease, f, code);
-    else if (print_json(lease, f, code) != CLI_OK)
+    else if (output_json(stdout, result_json(lease, f, code)) != CLI_OK)
         return CHECK_UNKNOWN;
     return code;
 }
@@ -151,15 +148,15 @@ static int print_result(const struct cli_options *o, const char *lease, const st
 /* ---- checks ---- */
 
 /* Finds errors in the file itself. Any such error makes the whole configuration unusable. */
-static bool read_config(const struct cli_options *o, struct config *c, struct findings *f)
+static bool read_config(const char *path, struct config *c, struct findings *f)
 {
     _cleanup_(config_errors_deinit) struct config_errors errors = {};
 
-    if (config_load(o->config_path, NULL, c, &errors) == 0) {
+    if (config_load(path, NULL, c, &errors) == 0) {
         advice_set_user(c->user);
         return true;
     }
-    const char *remedy = config_is_for_run(o->config_path)
+    const char *remedy = config_is_for_run(path)
                              ? advise("name a controller. Without one, the file serves only for run -- "
                                       "COMMAND: see {list}. To check it as that, set command_user")
                              : "fix it: the sidecar does not start with it";
@@ -211,12 +208,12 @@ static void lint_hooks(const struct config *c, struct findings *f)
 }
 
 /* Hooks, password file, certificates: as this user sees them. */
-static void check_files(const struct cli_options *o, const struct config *c, struct findings *f)
+static void check_files(const char *path, const struct config *c, struct findings *f)
 {
     _cleanup_(config_errors_deinit) struct config_errors errors = {};
     struct config verified;
 
-    if (config_load(o->config_path, hook_verify, &verified, &errors) == 0 && errors.nonfatal_count == 0)
+    if (config_load(path, hook_verify, &verified, &errors) == 0 && errors.nonfatal_count == 0)
         findings_add(f, FINDING_OK, "config", c->file, NULL,
                      "no mistakes; hooks, password file and certificates can be used");
     check_hook_configs(c, f);
@@ -262,55 +259,162 @@ static void check_floating_ips(const struct config *c, struct findings *f)
                      ip->present ? "is on %s" : "goes to %s when this member leads", ip->interface);
 }
 
-static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,
-                          struct check_facts *facts)
+/* One lease. */
+struct subject {
+    const char *path;
+    struct config *config;
+    struct findings findings;
+    char password[ENDPOINT_PASSWORD_MAX + 1];
+    bool is_incomplete; /* this user may not read a file */
+    bool has_facts;
+    int code;
+};
+
+/* False: the lease cannot be checked any further. */
+static bool check_configuration(struct subject *s)
 {
-    struct collect_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
+    const struct config *c = s->config;
+
+    s->is_incomplete = access(s->path, R_OK) < 0;
+    if (s->is_incomplete) {
+        findings_add(&s->findings, FINDING_SKIP, "config", s->path, NULL, "%s", strerror(errno));
+        return false;
+    }
+    if (!read_config(s->path, s->config, &s->findings))
+        return false;
+    s->is_incomplete =
+        c->password_file[0] && geteuid() != 0 && access(c->password_file, R_OK) < 0 && errno == EACCES;
+    if (s->is_incomplete) {
+        findings_add(&s->findings, FINDING_SKIP, "config", c->password_file, NULL,
+                     "this user may not read it: run check as the sidecar's user");
+        return false;
+    }
+    check_files(s->path, c, &s->findings);
+    check_floating_ips(c, &s->findings);
+    return true;
+}
+
+static void collect_locally(struct subject *s, struct check_facts *facts)
+{
+    const struct config *c = s->config;
 
     facts->config = c;
+    /* An unusable password file was already reported. The servers' answers are useful even without it. */
+    facts->password_unknown =
+        c->password_file[0] && endpoint_password_read(c->password_file, s->password) != ENDPOINT_OK;
     collect_host(facts);
     collect_certificates(facts);
-    collect_nodes(&login, facts);
-    login.limit_ns = o->timeout_ns / 4;
-    login.watch_ns = o->timeout_ns / 2;
-    collect_database(&login, facts);
-    collect_http(facts);
-    if (o->run_check_hook)
-        collect_check_hook(facts);
     facts->unreadable = unreadable_take();
 }
 
-int verb_check(struct session *s)
+static void judge(const struct cli_options *o, struct subject *s, struct check_facts *facts)
 {
-    const struct cli_options *o = s->options;
-    struct config *c = s->config;
-    _cleanup_(facts_deinit) struct check_facts facts = {};
-    _cleanup_(findings_deinit) struct findings f = {};
-    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
+    struct unreadable_list *outer = unreadable_keep_notes(&facts->unreadable);
+
+    collect_http(facts);
+    if (o->run_check_hook)
+        collect_check_hook(facts);
+    unreadable_keep_notes(outer);
+    check_all(facts, &s->findings);
+}
+
+static void check_subjects(const struct cli_options *o, struct subject subjects[], size_t count)
+{
+    _cleanup_(freep) struct check_facts *facts = heap_new(count, sizeof *facts);
+    _cleanup_(freep) struct collect_login *logins = NULL;
+    size_t usable = 0;
+
+    for (struct subject *s = subjects; s < subjects + count; s++) {
+        advice_set_config(s->path);
+        s->has_facts = check_configuration(s);
+        if (!s->has_facts)
+            continue;
+        collect_locally(s, &facts[usable]);
+        *HEAP_ADD(logins, usable) = (struct collect_login){s->config, s->password, o->timeout_ns / 2};
+    }
+    if (count > 1) /* what follows concerns them all */
+        advice_set_lease("");
+    collect_nodes(logins, facts, usable);
+    for (size_t i = 0; i < usable; i++) {
+        logins[i].limit_ns = o->timeout_ns / 4;
+        logins[i].watch_ns = o->timeout_ns / 2;
+    }
+    collect_database(logins, facts, usable);
+    for (size_t i = 0, next = 0; i < count; i++) {
+        struct subject *s = &subjects[i];
+
+        explicit_bzero(s->password, sizeof s->password);
+        advice_set_config(s->path);
+        advice_set_user(s->config->user);
+        if (s->has_facts)
+            judge(o, s, &facts[next++]);
+        s->code = exit_code(&s->findings, s->is_incomplete);
+    }
+    for (size_t i = 0; i < usable; i++)
+        facts_deinit(&facts[i]);
+}
+
+int verb_check(struct session *session)
+{
+    const struct cli_options *o = session->options;
+    struct subject s = {.path = o->config_path, .config = session->config};
 
     if (o->config_path[0] == '\0') {
-        config_path_print_missing("check");
+        config_path_print_missing("check", false);
         return CHECK_UNKNOWN;
     }
     if (access(o->config_path, R_OK) < 0)
         return output_verb_fail(CHECK_UNKNOWN, "check", "%s: %s", o->config_path, strerror(errno));
-    if (!read_config(o, c, &f))
-        return print_result(o, c->name[0] ? c->name : o->config_path, &f, false);
-    bool unreadable_password =
-        c->password_file[0] && geteuid() != 0 && access(c->password_file, R_OK) < 0 && errno == EACCES;
+    check_subjects(o, &s, 1);
+    int code = print_result(o, s.config->name[0] ? s.config->name : s.path, &s.findings, s.code);
 
-    if (unreadable_password) {
-        findings_add(&f, FINDING_SKIP, "config", c->password_file, NULL,
-                     "this user may not read it: run check as the sidecar's user");
-        return print_result(o, c->name, &f, true);
+    findings_deinit(&s.findings);
+    return code;
+}
+
+/* ---- the site ---- */
+
+/* The first line has the result of every lease, because a monitoring system shows only that line. */
+static void print_site(const struct site *site, const struct subject subjects[], int code)
+{
+    const struct cli_options *o = site->session->options;
+    _cleanup_(site_findings_deinit) struct site_findings all = {.lease_count = site->count};
+
+    printf("LEASE %s -", check_exit_name(code));
+    for (size_t i = 0; i < site->count; i++) {
+        printf(" %s: %s%s", site->leases[i]->name, check_exit_name(subjects[i].code),
+               i + 1 < site->count ? "," : "\n");
+        FINDINGS_FOREACH (one, &subjects[i].findings)
+            site_findings_add(&all, site->leases[i]->name, one);
     }
-    check_files(o, c, &f);
-    check_floating_ips(c, &f);
-    /* An unusable password file was already reported. The servers' answers are useful even without it. */
-    facts.password_unknown =
-        c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK;
-    collect_facts(o, c, password, &facts);
-    explicit_bzero(password, sizeof password);
-    check_all(&facts, &f);
-    return print_result(o, c->name, &f, false);
+    site_findings_print(&all, o->long_list ? FINDING_OK : FINDING_SKIP, stdout);
+    if (!o->long_list)
+        print_passed_topics(&all.merged, "galera-lease check --long");
+}
+
+int verb_check_site(struct session *session)
+{
+    _cleanup_(site_deinit) struct site site = {};
+    _cleanup_(freep) struct subject *subjects = NULL;
+    json_auto_t *results = json_array();
+    size_t count = 0;
+    int code = CHECK_OK;
+
+    if (site_load_files(session, true, &site) != CLI_OK)
+        return CHECK_UNKNOWN;
+    SITE_FOREACH(lease, &site)
+    *HEAP_ADD(subjects, count) = (struct subject){.path = lease->path, .config = &lease->config};
+    check_subjects(session->options, subjects, count);
+    HEAP_FOREACH (s, subjects, count) /* a check that could not run must not hide one that has failed */
+        code = code == CHECK_FAIL || (s->code != CHECK_FAIL && s->code < code) ? code : s->code;
+    if (!session->options->json)
+        print_site(&site, subjects, code);
+    for (size_t i = 0; i < count; i++) {
+        if (session->options->json)
+            json_array_append_new(results,
+                                  result_json(site.leases[i]->name, &subjects[i].findings, subjects[i].code));
+        findings_deinit(&subjects[i].findings);
+    }
+    return session->options->json && output_json(stdout, json_incref(results)) != CLI_OK ? CHECK_UNKNOWN
+                                                                                         : code;
 }

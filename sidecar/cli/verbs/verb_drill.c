@@ -133,11 +133,13 @@ static int plan(struct job *j, struct drill *ret)
     if (r != CLI_OK)
         return r;
     blocking_set_timeout(s->db, j->times.ttl_ns + QUERY_LIMIT_NS);
-    freshness_watch(s->db, lease, j->times.ttl_ns);
+    freshness_watch(s->db, j->times.ttl_ns);
     sync_summary_read(s->db, lease, &files);
     r = session_require_reads(s, "cannot plan the drill") ?: session_read_lease(s, true, &j->row);
     if (r != CLI_OK)
         return r;
+    if (s->options->all && rows_lease_is_blocked(&j->row))
+        return output_fail(CLI_SKIPPED, "skipped: the lease is stopped or retired");
     if (read_view(j, j->row.version.epoch) != BLOCKING_OK)
         return session_fail(s, "cannot plan the drill");
     r = drill_plan(&j->times, j->session->options->force_stop, &j->view, &files, ret);

@@ -1,4 +1,4 @@
-/* history: shows the recent rows of the view `history` for one lease. */
+/* history: shows the recent rows of the view `history`, for one lease or for a site. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <libsmartcols/libsmartcols.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/lease_rows.h"
-#include "cli/session.h"
+#include "cli/site/site.h"
 #include "cli/terminal.h"
 #include "database/facts/reason.h"
 #include "database/link/answer.h"
@@ -17,6 +17,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
@@ -26,8 +27,85 @@
 #define SHOWN_ROWS_MAX   500                     /* the newest rows; fits easily in one answer */
 
 #define DEFAULT_ROWS 20
+#define SITE_ROWS    50
 #define SINCE_ROWS   200
 #define RUN_ROWS     50 /* beside the events, so that a frequent job pushes none of them out */
+
+/* What was read for one or more leases. */
+struct history {
+    const struct cli_options *options;
+    bool is_of_site; /* then each row names its lease */
+    struct table **tables;
+    size_t table_count;
+    struct entry {
+        const struct table *table;
+        size_t row, number;
+        const char *lease;
+    } *entries; /* oldest first, once they are sorted */
+    size_t count;
+    bool has_more_runs, has_more_events;
+    const struct site_lease *current_group;
+    char stall[FRESHNESS_TEXT_SIZE];
+};
+
+static void history_deinit(struct history *h)
+{
+    for (size_t i = 0; i < h->table_count; i++)
+        table_free(h->tables[i]);
+    free(h->tables);
+    free(h->entries);
+}
+
+/* Takes @t. Its first column is the time. */
+static void add_entries(struct history *h, struct table *t, const char *lease, bool is_newest_first)
+{
+    *HEAP_ADD(h->tables, h->table_count) = t;
+    for (size_t i = 0; i < t->rows; i++) {
+        struct entry *e = HEAP_ADD(h->entries, h->count);
+
+        *e = (struct entry){t, is_newest_first ? t->rows - 1 - i : i, h->count, lease};
+    }
+}
+
+static int compare_entries(const void *first, const void *second)
+{
+    const struct entry *a = first, *b = second;
+
+    return strcmp(table_text(a->table, a->row, 0), table_text(b->table, b->row, 0))
+               ?: (a->number > b->number) - (a->number < b->number);
+}
+
+/* True: it has dropped older ones. The rows of one lease stay in the order of the database. */
+static bool keep_newest(struct history *h, size_t limit)
+{
+    size_t older = sub_u64(h->count, limit);
+
+    if (h->table_count > 1 && h->count > 0)
+        qsort(h->entries, h->count, sizeof *h->entries, compare_entries);
+    h->count -= older;
+    if (older > 0)
+        memmove(h->entries, h->entries + older, h->count * sizeof *h->entries);
+    return older > 0;
+}
+
+/* The cell of the column LEASE, with the gap after it. Empty for a single lease. */
+static const char *lease_cell(const struct history *h, const char *text, char ret[CONFIG_PATH_MAX + 2])
+{
+    size_t width = strlen("LEASE");
+
+    HEAP_FOREACH (e, h->entries, h->count)
+        width = max_u64(width, strlen(e->lease));
+    return h->is_of_site ? format_text(ret, CONFIG_PATH_MAX + 2, "%-*s  ", (int)width, text) : "";
+}
+
+#define LEASE_CELL(h, text) lease_cell(h, text, (char[CONFIG_PATH_MAX + 2]){""})
+
+static void add_to_list(json_t *list, const struct history *h, const struct entry *e, json_t *object)
+{
+    if (h->is_of_site)
+        json_object_set_new(object, "lease", json_string(e->lease));
+    json_array_append_new(list, object);
+}
 
 /* ---------------------------------------------------------------- --handovers */
 
@@ -38,19 +116,21 @@ static void print_detail(const char *label, const char *text)
         printf("%s%s: %s", terminal_is_stdout() ? "\n    " : "  ", label, text);
 }
 
-static void print_text(const struct table *t, size_t rows)
+static void print_text(const struct history *h)
 {
     struct handover_text text;
     size_t width = strlen("FROM");
 
-    for (size_t i = 0; i < rows; i++) {
-        handover_describe(t, i, &text);
+    HEAP_FOREACH (e, h->entries, h->count) {
+        handover_describe(e->table, e->row, &text);
         width = max_u64(width, max_u64(strlen(text.from), strlen(text.to)));
     }
-    printf("%-19s  %-*s  %-*s  DOWNTIME\n", "AT (UTC)", (int)width, "FROM", (int)width, "TO");
-    for (size_t i = rows; i-- > 0;) {
-        handover_describe(t, i, &text);
-        printf("%s  %-*s  %-*s  %s", text.at, (int)width, text.from, (int)width, text.to, text.downtime);
+    printf("%-19s  %s%-*s  %-*s  DOWNTIME\n", "AT (UTC)", LEASE_CELL(h, "LEASE"), (int)width, "FROM",
+           (int)width, "TO");
+    HEAP_FOREACH (e, h->entries, h->count) {
+        handover_describe(e->table, e->row, &text);
+        printf("%s  %s%-*s  %-*s  %s", text.at, LEASE_CELL(h, e->lease), (int)width, text.from, (int)width,
+               text.to, text.downtime);
         print_detail("why", text.why);
         print_detail("asked by", text.asked_by);
         print_detail("stopped", text.stop);
@@ -59,37 +139,46 @@ static void print_text(const struct table *t, size_t rows)
     }
 }
 
-static int print_handovers_json(const struct table *t, size_t rows)
+static int print_handovers_json(const struct history *h)
 {
     json_t *list = json_array();
 
-    for (size_t i = rows; i-- > 0;)
-        json_array_append_new(list, handover_json(t, i));
+    HEAP_FOREACH (e, h->entries, h->count)
+        add_to_list(list, h, e, handover_json(e->table, e->row));
     return output_json(stdout, list);
 }
 
-/* CLI_OK, or an exit code after a line on stderr. */
-static int print_handovers(struct session *s)
+static int handovers_limit(const struct history *h)
+{
+    return h->options->since_ns ? SINCE_ROWS : h->is_of_site ? SITE_ROWS : DEFAULT_ROWS;
+}
+
+static int read_handovers(struct session *s, const char *name, struct history *h)
 {
     const struct cli_options *o = s->options;
-    _cleanup_(table_freep) struct table *t = NULL;
-    int limit = o->since_ns ? SINCE_ROWS : DEFAULT_ROWS;
+    struct table *t = NULL;
     const char *since = o->since_ns ? FORMAT(128, HANDOVERS_SINCE_SQL, o->since_ns / LEASE_NS_PER_S) : "";
     int r = session_query(s, "cannot read the changes of leader", &t, HANDOVERS_SQL, s->config->name, since,
-                          limit + 1);
+                          handovers_limit(h) + 1);
 
-    if (r != CLI_OK)
-        return r;
-    size_t rows = min_u64(t->rows, (size_t)limit);
+    if (r == CLI_OK)
+        add_entries(h, t, name, true);
+    return r;
+}
 
-    if (o->json)
-        r = print_handovers_json(t, rows);
+static int print_handovers(struct history *h)
+{
+    bool has_more = keep_newest(h, (size_t)handovers_limit(h));
+    int r = CLI_OK;
+
+    if (h->options->json)
+        r = print_handovers_json(h);
     else
-        print_text(t, rows);
+        print_text(h);
     fflush(stdout);
-    if (t->rows > rows)
-        output_error("these are the newest %d. For older ones, %sread the view galera_lease.handovers", limit,
-                     o->since_ns ? "" : "give --since, or ");
+    if (has_more)
+        output_error("these are the newest %d. For older ones, %sread the view galera_lease.handovers",
+                     handovers_limit(h), h->options->since_ns ? "" : "give --since, or ");
     return r;
 }
 
@@ -103,8 +192,13 @@ static const struct {
     const char *title, *key;
     int flags;
 } columns[] = {
-    {AT, "AT", "at", 0},       {MEMBER, "MEMBER", "member", 0}, {EPOCH, "EPOCH", "epoch", SCOLS_FL_RIGHT},
-    {WHAT, "WHAT", "what", 0}, {REASON, "REASON", "reason", 0}, {WHO, "WHO", "who", 0},
+    {AT, "AT", "at", 0},
+    {LEASE, "LEASE"},
+    {MEMBER, "MEMBER", "member", 0},
+    {EPOCH, "EPOCH", "epoch", SCOLS_FL_RIGHT},
+    {WHAT, "WHAT", "what", 0},
+    {REASON, "REASON", "reason", 0},
+    {WHO, "WHO", "who", 0},
 };
 
 /* Reads one extra row, to learn whether older events exist. */
@@ -136,15 +230,6 @@ static bool add_row(struct table *t, const char *const cells[COLUMNS])
     return table_add_row(t, (char *const *)cells, sizes);
 }
 
-static bool add_event(struct table *t, const struct table *events, size_t row)
-{
-    const char *cells[COLUMNS];
-
-    for (size_t c = 0; c < COLUMNS; c++)
-        cells[c] = table_text_or_null(events, row, c);
-    return add_row(t, cells);
-}
-
 static bool add_run(struct table *t, const struct run *run, const char *at)
 {
     return add_row(t,
@@ -172,11 +257,11 @@ static struct table *merge(const struct table *events, const struct table *runs)
         run_decode(runs, i, &run);
         format_utc_ms(run.started_ms, ' ', at);
         while (ok && next < events->rows && strcmp(table_text(events, next, AT), at) <= 0)
-            ok = add_event(t, events, next++);
+            ok = table_copy_row(t, events, next++, 0);
         ok = ok && add_run(t, &run, at);
     }
     while (ok && next < events->rows)
-        ok = add_event(t, events, next++);
+        ok = table_copy_row(t, events, next++, 0);
     return ok ? steal_ptr(t) : NULL;
 }
 
@@ -195,29 +280,32 @@ static struct event_words describe_row(const struct table *t, size_t row)
                                  table_text(t, row, WHO), table_text(t, row, ORIGIN));
 }
 
-static int print_table(const struct table *t)
+static int print_table(const struct history *h)
 {
     struct libscols_table *out = listing_new_table(stdout);
     char text[CELL_MAX];
     int r = out ? 0 : -1;
 
     for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++)
-        r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
-    for (size_t i = 0; r == 0 && i < t->rows; i++) {
+        if (columns[c].index != LEASE || h->is_of_site)
+            r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
+    HEAP_FOREACH (e, h->entries, r == 0 ? h->count : 0) {
         struct libscols_line *line = scols_table_new_line(out, NULL);
-        const struct event_words words = describe_row(t, i);
+        const struct event_words words = describe_row(e->table, e->row);
 
         r = line ? 0 : -1;
-        for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++) {
+        for (size_t c = 0, at = 0; r == 0 && c < ARRAY_SIZE(columns); c++) {
             size_t index = columns[c].index;
 
             utf8_copy(text, sizeof text,
                       index == WHAT     ? words.what
                       : index == REASON ? words.reason
-                                        : table_text(t, i, index));
+                      : index == LEASE  ? e->lease
+                                        : table_text(e->table, e->row, index));
             if (index == REASON && words.explanation[0])
                 strbuf_append_or_cut(text, sizeof text, " (%s)", words.explanation);
-            r = listing_set_cell(line, c, text);
+            if (index != LEASE || h->is_of_site)
+                r = listing_set_cell(line, at++, text);
         }
     }
     if (r == 0)
@@ -243,7 +331,7 @@ static bool continues_line(const struct table *t, size_t row)
 {
     static const size_t shared[] = {MEMBER, EPOCH, REASON, WHO, LOGIN};
 
-    if (row >= t->rows || is_launch(t, row))
+    if (row == 0 || row >= t->rows || is_launch(t, row))
         return false;
     for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
         if (!cell_is(t, row, shared[i], table_text(t, row - 1, shared[i])))
@@ -272,51 +360,60 @@ static void print_reason(const struct table *t, size_t row)
  * A terminal is too narrow for six columns. So the date becomes a heading, and WHAT, REASON and WHO are
  * joined.
  */
-static void print_for_terminal(const struct table *t)
+static void print_for_terminal(const struct history *h)
 {
     char day[sizeof "2026-01-31"] = "";
     size_t width = strlen("MEMBER");
 
-    for (size_t i = 0; i < t->rows; i++)
-        width = max_u64(width, strlen(table_text(t, i, MEMBER)));
-    printf("AT (UTC)  %-*s  EPOCH  WHAT\n", (int)width, "MEMBER");
-    for (size_t i = 0; i < t->rows; i++) {
-        const char *at = CELL(t, i, AT);
+    HEAP_FOREACH (e, h->entries, h->count)
+        width = max_u64(width, strlen(table_text(e->table, e->row, MEMBER)));
+    printf("AT (UTC)  %s%-*s  EPOCH  WHAT\n", LEASE_CELL(h, "LEASE"), (int)width, "MEMBER");
+    HEAP_FOREACH (e, h->entries, h->count) {
+        const struct table *t = e->table;
+        const char *at = CELL(t, e->row, AT);
+        size_t i = e->row;
 
+        if (day[0] && continues_line(t, i))
+            continue;
         if (!day[0] || !starts_with(at, day))
             printf("%s\n", copy_cell(t, i, AT, day, sizeof day));
-        printf("%.8s  %-*s  %5s  %s", at + sizeof day, (int)width, CELL(t, i, MEMBER), CELL(t, i, EPOCH),
+        printf("%.8s  %s%-*s  %5s  %s", at + sizeof day, LEASE_CELL(h, e->lease), (int)width,
+               CELL(t, i, MEMBER), CELL(t, i, EPOCH),
                is_launch(t, i) ? "its sidecar started" : CELL(t, i, WHAT));
         for (; continues_line(t, i + 1); i++)
             printf(", %s", CELL(t, i + 1, WHAT));
         print_reason(t, i);
         putchar('\n');
     }
-    printf(advise("\nFor the changes of leader: {history --handovers}\n"));
+    printf("\nFor the changes of leader: %s\n",
+           h->is_of_site ? "galera-lease history --handovers" : advise("{history --handovers}"));
 }
 
 /* ---- JSON, and the verb ---- */
 
-static int print_json(const struct table *t)
+static int print_json(const struct history *h)
 {
     json_t *list = json_array();
     char text[CELL_MAX];
 
-    for (size_t i = 0; i < t->rows; i++) {
+    HEAP_FOREACH (e, h->entries, h->count) {
+        const struct table *t = e->table;
+        const size_t i = e->row;
         json_t *event = json_object();
 
         for (size_t c = 0; c < ARRAY_SIZE(columns); c++) {
             uint64_t epoch = 0;
             bool is_number = columns[c].index == EPOCH && table_u64(t, i, columns[c].index, &epoch);
 
-            json_object_set_new(event, columns[c].key,
-                                is_number
-                                    ? json_integer((json_int_t)epoch)
-                                    : json_string(copy_cell(t, i, columns[c].index, text, sizeof text)));
+            if (columns[c].key)
+                json_object_set_new(event, columns[c].key,
+                                    is_number
+                                        ? json_integer((json_int_t)epoch)
+                                        : json_string(copy_cell(t, i, columns[c].index, text, sizeof text)));
         }
         json_object_set_new(event, "login", json_string(CELL(t, i, LOGIN)));
         json_object_set_new(event, "explanation", json_string(describe_row(t, i).explanation));
-        json_array_append_new(list, event);
+        add_to_list(list, h, e, event);
     }
     return output_json(stdout, list);
 }
@@ -342,46 +439,92 @@ static int read_current_rows(struct session *s, struct lease_rows *rows)
     return lease_rows_read(s, rows);
 }
 
-static int print_events(struct session *s)
+static int read_events(struct session *s, const char *name, struct history *h)
 {
-    const struct cli_options *o = s->options;
     _cleanup_(table_freep) struct table *events = NULL;
     _cleanup_(table_freep) struct table *runs = NULL;
-    uint64_t since_ns = o->since_ns ? o->since_ns : SINCE_DEFAULT_NS;
+    uint64_t since_ns = s->options->since_ns ?: SINCE_DEFAULT_NS;
     int r = read_history(s, since_ns, &events);
 
     if (r == CLI_OK && blocking_facts(s->db)->schema_age == SCHEMA_AGE_CURRENT &&
-        (config_has_timer(s->config) || config_driver(s->config)->starts_once))
+        config_may_have_jobs(s->config))
         r = session_query(s, "cannot read the runs", &runs, RUNS_READ_SQL, s->config->name,
                           (unsigned long long)(since_ns / LEASE_NS_PER_S), RUN_ROWS + 1);
-    _cleanup_(table_freep) struct table *t = r == CLI_OK && events ? merge(events, runs) : NULL;
+    struct table *t = r == CLI_OK && events ? merge(events, runs) : NULL;
 
-    if (r != CLI_OK || !t)
-        return r != CLI_OK ? r : CLI_FAILED;
+    if (!t)
+        return r ?: CLI_FAILED;
+    add_entries(h, t, name, false);
+    h->has_more_runs |= runs && runs->rows > RUN_ROWS;
+    h->has_more_events |= events->rows > SHOWN_ROWS_MAX;
+    return CLI_OK;
+}
+
+static int print_events(struct history *h)
+{
+    const struct cli_options *o = h->options;
+
+    h->has_more_events |= keep_newest(h, h->is_of_site ? SHOWN_ROWS_MAX : SIZE_MAX);
     if (!o->json && terminal_is_stdout())
-        print_for_terminal(t);
-    else if ((o->json ? print_json(t) : print_table(t)) != 0)
+        print_for_terminal(h);
+    else if ((o->json ? print_json(h) : print_table(h)) != 0)
         return CLI_FAILED;
     fflush(stdout);
-    if (runs && runs->rows > RUN_ROWS)
+    if (h->has_more_runs)
         output_error("of the runs, these are the newest %d; the view galera_lease.runs has more", RUN_ROWS);
-    if (events->rows > SHOWN_ROWS_MAX)
+    if (h->has_more_events)
         output_error("these are the newest %d; ask for older ones in SQL: "
                      "galera-lease-sql(7)",
                      SHOWN_ROWS_MAX);
     return CLI_OK;
 }
 
-int verb_history(struct session *s)
+/* A connection that has caught up for one lease has done so for all. */
+static int read_lease(struct session *s, const char *name, bool has_caught_up, struct history *h)
 {
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
-    char text[FRESHNESS_TEXT_SIZE];
-    int r = session_load(s, false) ?: read_current_rows(s, &rows);
+    const uint64_t limit_ns = s->limit_ns;
+    int r = has_caught_up ? lease_rows_read(s, &rows) : read_current_rows(s, &rows);
+
+    s->limit_ns = limit_ns;
+    if (rows.freshness.stale_ms > 0)
+        freshness_describe(&rows.freshness, &rows.row, h->stall, sizeof h->stall);
+    return r ?: s->options->handovers ? read_handovers(s, name, h) : read_events(s, name, h);
+}
+
+static int print_history(struct history *h)
+{
+    int r = h->options->handovers ? print_handovers(h) : print_events(h);
+
+    if (r == CLI_OK && h->stall[0])
+        output_error("%s. Newer events appear when writes arrive again",
+                     h->is_of_site ? "writes are stalled, or the database node is behind" : h->stall);
+    return r;
+}
+
+int verb_history(struct session *s)
+{
+    _cleanup_(history_deinit) struct history h = {.options = s->options};
+
+    return session_load(s, false) ?: read_lease(s, s->config->name, false, &h) ?: print_history(&h);
+}
+
+static int read_for_site(struct session *s, struct site_lease *lease, void *context)
+{
+    struct history *h = context;
+    int r = read_lease(s, lease->name, h->current_group == lease->group, h);
 
     if (r == CLI_OK)
-        r = s->options->handovers ? print_handovers(s) : print_events(s);
-    if (r == CLI_OK && rows.freshness.stale_ms > 0)
-        output_error("%s. Newer events appear when writes arrive again",
-                     freshness_describe(&rows.freshness, &rows.row, text, sizeof text));
+        h->current_group = lease->group;
     return r;
+}
+
+int verb_history_site(struct session *s)
+{
+    _cleanup_(site_deinit) struct site site = {};
+    _cleanup_(history_deinit) struct history h = {.options = s->options,
+                                                  .is_of_site = !s->options->config_path[0]};
+    int r = site_load(s, &site) ?: site_read(&site, read_for_site, &h);
+
+    return h.table_count == 0 ? r : print_history(&h) ?: r;
 }

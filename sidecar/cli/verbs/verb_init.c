@@ -570,7 +570,7 @@ int verb_init(struct session *s)
                                 "--lease-table: \"%s\" is not plain, the only layout that this version has",
                                 o->lease_table);
     if (o->print_sql && !o->config_path[0]) {
-        config_path_print_missing(NULL);
+        config_path_print_missing(NULL, false);
         problem_print_remedy(stderr, "for a new lease, just name it: --lease app for app.service");
         return CLI_USAGE;
     }

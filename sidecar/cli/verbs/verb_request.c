@@ -106,7 +106,7 @@ static int verify_release(struct session *s, struct blocking_request_args *reque
 {
     _cleanup_(member_rows_deinit) struct member_rows members = {};
 
-    freshness_watch(s->db, request->lease, blocking_time_left_ns(s->db) / 4);
+    freshness_watch(s->db, blocking_time_left_ns(s->db) / 4);
     int r = session_require_reads(s, "cannot read the members") ?: session_read_members(s, true, &members);
 
     if (r != CLI_OK)
@@ -163,13 +163,12 @@ static int rule_out_stall(struct session *s, struct blocking_request_args *reque
     return r == CLI_OK && row->version.counter != counter ? read_and_verify_lease(s, request, row) : r;
 }
 
-/* A running sidecar keeps its name when the host gets a new one (R10.4). */
-static bool is_held_here(const struct config *c, const struct lease_row *row)
+static bool is_held_here(const struct session *s, const struct lease_row *row)
 {
-    const struct local_status status = local_status_running(c);
+    char own[LEASE_NAME_MAX + 1];
 
     return row->state != LEASE_ROW_FREE &&
-           strcmp(row->holder, status.member[0] ? status.member : c->member) == 0;
+           strcmp(row->holder, s->options->member ?: local_status_member(s->config, own)) == 0;
 }
 
 int verb_request_is_held_here(struct session *s)
@@ -179,21 +178,29 @@ int verb_request_is_held_here(struct session *s)
     if (session_load(s, false) != CLI_OK || session_connect(s, SESSION_WRITES) != CLI_OK ||
         session_read_lease(s, true, &row) != CLI_OK)
         return CLI_FAILED;
-    return is_held_here(s->config, &row) ? CLI_OK : CLI_NO_LEADER;
+    return is_held_here(s, &row) ? CLI_OK : CLI_NO_LEADER;
 }
 
 /* step-down --all must neither move another host's lease, nor restart a controller in place. */
 static int verify_move_from_here(struct session *s, struct lease_row *row)
 {
-    if (is_held_here(s->config, row) && !successor_await_candidate(s, row))
+    if (is_held_here(s, row) && !successor_await_candidate(s, row))
         return session_require_reads(s, "skipped: cannot tell whether another member can lead")
                    ?: output_fail(CLI_FAILED,
                                   "skipped: no other member can lead now. No request was written");
     int r = session_read_lease(s, true, row);
 
-    return r != CLI_OK || is_held_here(s->config, row)
+    return r != CLI_OK || is_held_here(s, row)
                ? r
-               : output_fail(CLI_NO_LEADER, "this host no longer holds the lease. No request was written");
+               : output_fail(CLI_NO_LEADER, "%s no longer holds the lease. No request was written",
+                             s->options->member ?: "this host");
+}
+
+/* For --all: a free lease has no hold to end. If it is meant to be free, it needs no hold either. */
+static bool needs_no_holder(const struct config *c, enum action action, const struct lease_row *row)
+{
+    return action == ACTION_UNHOLD ||
+           (action == ACTION_HOLD && (rows_lease_is_blocked(row) || config_driver(c)->starts_once));
 }
 
 /* Writes the request. A lease without a leader has its own exit code, CLI_NO_LEADER. */
@@ -212,12 +219,14 @@ static int send_request(struct session *s, struct blocking_request_args *request
     r = session_require_reads(s, "cannot read the lease, so no request was written");
     if (r != CLI_OK)
         return r;
+    if (o->all && row.state == LEASE_ROW_FREE && needs_no_holder(s->config, request->action, &row))
+        return CLI_SKIPPED;
     /* A switchover is allowed without a leader, because it also ends its target's back-off. */
     if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
         request->action != ACTION_SWITCHOVER && !repairs)
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);
-    if (o->all && (r = verify_move_from_here(s, &row)) != CLI_OK)
+    if (o->all && action_specs[request->action].hands_over && (r = verify_move_from_here(s, &row)) != CLI_OK)
         return r;
     if (!o->all && action_specs[request->action].hands_over) {
         successor_await_candidate(s, &row);
@@ -308,9 +317,8 @@ static int print_missing_option(const char *verb, const char *option, const char
     return output_verb_fail(CLI_USAGE, verb, "give %s: %s", option, reason);
 }
 
-int verb_request(struct session *s)
+int verb_request_verify_usage(const struct cli_options *o)
 {
-    const struct cli_options *o = s->options;
     const struct action_spec *a = &action_specs[o->action];
 
     if (a->duration && o->hold_ns == 0)
@@ -322,7 +330,15 @@ int verb_request(struct session *s)
             "you have stopped the old one yourself (host off, network off, process gone)");
     if (a->why_reason_required && (!o->reason || !o->reason[0]))
         return print_missing_option(a->verb, "--reason TEXT", a->why_reason_required);
+    return CLI_OK;
+}
+
+int verb_request(struct session *s)
+{
+    const struct cli_options *o = s->options;
+
     /* A switchover without a name is a step-down. */
-    return send_request_and_await(s, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
-                                                                                     : o->action);
+    return verb_request_verify_usage(o)
+               ?: send_request_and_await(s, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
+                                                                                            : o->action);
 }

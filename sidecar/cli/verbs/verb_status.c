@@ -3,6 +3,7 @@
  * sidecar runs here, shows what the database knows about this member.
  */
 #include <errno.h>
+#include <libsmartcols/libsmartcols.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,8 @@
 #include "cli/config_path.h"
 #include "cli/inspect/local_status.h"
 #include "cli/lease_rows.h"
-#include "cli/session.h"
+#include "cli/site/site.h"
+#include "cli/site/site_findings.h"
 #include "lease/state/leader_file.h"
 #include "report/view.h"
 #include "report/view_json.h"
@@ -338,18 +340,6 @@ static void print_status_text(const struct local_status *s, const json_t *json)
     print_report(json);
 }
 
-static int print_text_or_json(const struct cli_options *o, const struct local_status *s, const json_t *json)
-{
-    if (!o->json) {
-        print_status_text(s, json);
-        return 0;
-    }
-    int r = json_dumpf(json, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII);
-
-    printf("\n");
-    return r;
-}
-
 /* Explains why the status is stale. */
 static void explain_stale_status(const struct config *c, const struct local_status *s)
 {
@@ -363,15 +353,19 @@ static void explain_stale_status(const struct config *c, const struct local_stat
                      s->age_s, s->pid);
 }
 
-static int show_local_status(const struct cli_options *o, const struct config *c,
-                             const struct local_status *s, json_t *json)
+/* NULL: no sidecar runs here, or ret->unreadable. */
+static json_t *read_local_status(const struct config *c, struct local_status *ret)
 {
+    json_t *json = local_status_read(c, ret);
+
+    if (!json)
+        return NULL;
     json_object_set_new(json, "source", json_string("sidecar"));
-    json_object_set_new(json, "age_s", json_integer(s->age_s));
-    json_object_set_new(json, "answers", json_boolean(s->fresh));
-    if (!s->fresh)
-        explain_stale_status(c, s);
-    return print_text_or_json(o, s, json) < 0 || !s->fresh ? CLI_FAILED : CLI_OK;
+    json_object_set_new(json, "age_s", json_integer(ret->age_s));
+    json_object_set_new(json, "answers", json_boolean(ret->fresh));
+    if (!ret->fresh)
+        explain_stale_status(c, ret);
+    return json;
 }
 
 static const struct rows_member *find_member(const struct listing *l, const char *name)
@@ -382,8 +376,7 @@ static const struct rows_member *find_member(const struct listing *l, const char
     return NULL;
 }
 
-static int show_member_status(const struct cli_options *o, const char *member, const struct listing *l,
-                              bool is_idle)
+static json_t *describe_member(const char *member, const struct listing *l, bool is_idle)
 {
     const struct rows_member *m = find_member(l, member);
     const char *role = m ? m->role : "unknown";
@@ -393,18 +386,14 @@ static int show_member_status(const struct cli_options *o, const char *member, c
         strcpy(comment, "No command of this lease runs on this host.");
     else if (m)
         listing_format_comment(l, m, comment, sizeof comment);
-    json_auto_t *s = json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:o}", "source", "database", "lease",
-                               l->lease, "member", member, "role", is_idle ? "idle" : role, "epoch",
-                               (json_int_t)(m ? listing_member_epoch(l, m) : l->row->version.epoch), "holder",
-                               l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
-                               comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
-    struct local_status status = local_status_decode(s);
+    json_t *s = json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:o}", "source", "database", "lease", l->lease,
+                          "member", member, "role", is_idle ? "idle" : role, "epoch",
+                          (json_int_t)(m ? listing_member_epoch(l, m) : l->row->version.epoch), "holder",
+                          l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader", comment,
+                          "write_stall", view_json_write_stall(&l->freshness, l->row));
 
-    status.fresh = true;
     view_json_add_report(s, l->report, REPORT_FINDINGS_MAX);
-    if (!s || print_text_or_json(o, &status, s) != 0)
-        return CLI_FAILED;
-    return is_idle ? CLI_OK : CLI_NO_LEADER;
+    return s;
 }
 
 /* R38.10: between its runs, a lease for commands has no sidecar. */
@@ -414,26 +403,38 @@ static bool is_idle_here(const struct listing *l, const char *member)
            (l->row->state == LEASE_ROW_FREE || strcmp(l->row->holder, member) != 0);
 }
 
-/* @has_none: this host surely runs no sidecar. */
-static int show_database_status(struct session *s, bool has_none)
+/* For a lease without a local status. *@ret stays NULL after a failure. */
+static int read_database_status(struct session *s, json_t **ret)
 {
     static struct lease_rows_report report;
     _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
+    const struct config *c = s->config;
+    bool is_unknown = local_status_running(c).unreadable;
+
+    if (is_unknown)
+        output_error("%s/" RUN_STATUS
+                     " cannot be read, so it is unknown whether a sidecar runs on this host; "
+                     "asking the database",
+                     c->run_dir);
+    else if (!config_driver(c)->starts_once && !s->batch)
+        output_error("no sidecar of lease %s runs on this host; asking the database", c->name);
     int r = lease_rows_read(s, &rows) ?: lease_rows_make_report(s, &rows, &report);
 
-    if (r != CLI_OK)
-        return r;
-    struct listing listing = lease_rows_listing(&rows, s->config);
+    if (r == CLI_OK) {
+        struct listing listing = lease_rows_listing(&rows, c);
 
-    listing.facts = &report.facts;
-    listing.report = &report.report;
-    return show_member_status(s->options, s->config->member, &listing,
-                              has_none && is_idle_here(&listing, s->config->member));
+        listing.facts = &report.facts;
+        listing.report = &report.report;
+        bool is_idle = !is_unknown && is_idle_here(&listing, c->member);
+
+        *ret = describe_member(c->member, &listing, is_idle);
+        r = !*ret ? CLI_FAILED : is_idle ? CLI_OK : CLI_NO_LEADER;
+    }
+    return is_unknown && r == CLI_NO_LEADER ? CLI_FAILED : r;
 }
 
 int verb_status(struct session *s)
 {
-    const struct config *c = s->config;
     struct local_status status;
 
     if (s->options->is_leader)
@@ -442,19 +443,106 @@ int verb_status(struct session *s)
 
     if (r != CLI_OK)
         return r;
-    json_auto_t *json = local_status_read(c, &status);
+    json_auto_t *json = read_local_status(s->config, &status);
 
-    if (json)
-        return show_local_status(s->options, c, &status, json);
-    if (status.unreadable) {
-        output_error("%s/" RUN_STATUS
-                     " cannot be read, so it is unknown whether a sidecar runs on this host; "
-                     "asking the database",
-                     c->run_dir);
-        r = show_database_status(s, false);
-        return r == CLI_NO_LEADER ? CLI_FAILED : r;
+    if (json) {
+        r = status.fresh ? CLI_OK : CLI_FAILED;
+    } else {
+        r = read_database_status(s, &json);
+        status = local_status_decode(json);
+        status.fresh = true;
     }
-    if (!config_driver(c)->starts_once)
-        output_error("no sidecar of lease %s runs on this host; asking the database", c->name);
-    return show_database_status(s, true);
+    if (json && !s->options->json)
+        print_status_text(&status, json);
+    else if (json && (json_dumpf(json, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII) < 0 || printf("\n") < 0))
+        return CLI_FAILED;
+    return r;
+}
+
+/* ---------------------------------------------------------------- the site */
+
+static void add_findings(struct site_findings *findings, const char *lease, const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const json_t *one = json_array_get(warnings, i);
+        const char *level = json_field_text(one, "level");
+
+        site_findings_add_line(findings, lease,
+                               strcmp(level, "FAIL") == 0   ? FINDING_FAIL
+                               : strcmp(level, "WARN") == 0 ? FINDING_WARN
+                                                            : FINDING_STATE,
+                               json_field_text(one, "code"), json_field_text(one, "text"),
+                               json_field_text(one, "action"));
+    }
+}
+
+static bool add_row(struct libscols_table *table, const struct site_lease *lease, const json_t *json)
+{
+    const struct local_status s = local_status_decode(json);
+    const char *cells[] = {lease->name, s.role, FORMAT(24, "%lld", s.epoch),
+                           s.holder_unknown ? "?"
+                           : s.holder[0]    ? s.holder
+                                            : "-",
+                           s.starting ? "Its controller is starting." : s.why_not.text};
+
+    if (json && lease->code == CLI_NO_LEADER) {
+        cells[1] = "none";
+        cells[4] = "No sidecar runs on this host.";
+    } else if (lease->code != CLI_OK) {
+        cells[1] = cells[2] = cells[3] = "?";
+        cells[4] = json_is_false(json_object_get(json, "answers")) ? "Its sidecar does not answer." : "";
+    }
+    return listing_add_row(table, cells, ARRAY_SIZE(cells));
+}
+
+static int print_site(const struct site *site, const json_t *results)
+{
+    static const char *const titles[] = {"LEASE", "ROLE", "EPOCH", "HOLDER", "COMMENT"};
+    _cleanup_(site_findings_deinit) struct site_findings findings = {.lease_count = site->count};
+    struct libscols_table *table = listing_new_table_of(titles, ARRAY_SIZE(titles), stdout);
+    bool ok = true;
+
+    SITE_FOREACH(lease, site)
+    {
+        const json_t *json = json_object_get(results, lease->name);
+
+        ok = ok && add_row(table, lease, json);
+        if (!json_is_false(json_object_get(json, "answers")))
+            add_findings(&findings, lease->name, json_object_get(json, "warnings"));
+    }
+    ok = ok && scols_print_table(table) == 0;
+    scols_unref_table(table);
+    site_findings_print(&findings, FINDING_STATE, stdout);
+    return ok ? CLI_OK : CLI_FAILED;
+}
+
+static int read_for_site(struct session *s, struct site_lease *lease, void *results)
+{
+    json_t *json = NULL;
+    int r = read_database_status(s, &json);
+
+    json_object_set_new(results, lease->name, json);
+    return r;
+}
+
+int verb_status_site(struct session *s)
+{
+    _cleanup_(site_deinit) struct site site = {};
+    json_auto_t *results = json_object();
+    struct local_status status;
+    int r = site_load_files(s, false, &site);
+
+    if (r != CLI_OK)
+        return r;
+    SITE_FOREACH(lease, &site)
+    {
+        site_speak_of(lease);
+        lease->is_skipped =
+            lease->group &&
+            json_object_set_new(results, lease->name, read_local_status(&lease->config, &status)) == 0;
+        if (lease->is_skipped && !status.fresh)
+            lease->code = CLI_FAILED;
+    }
+    r = site_read(&site, read_for_site, results);
+    return (s->options->json ? site_print_json(&site, results) : print_site(&site, results)) ?: r;
 }

@@ -205,7 +205,7 @@ static void execute_request(struct execution *x)
         break;
     case ACTION_UNHOLD:
         if (lease_hold_left_ns(x->ctx->lease) == 0) {
-            finish(x, "refused: there is no hold to end");
+            finish(x, OUTCOME_NO_HOLD);
             return;
         }
         e.request.kind = LEASE_REQUEST_UNHOLD;

@@ -6,11 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "database/blocking/batch_answers.h"
 #include "database/link/admission.h"
 #include "database/link/resolver.h"
+#include "database/sql/batch.h"
 #include "database/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
+#include "util/heap.h"
 #include "util/macro.h"
 
 #define CONFLICT_TRIES 5
@@ -18,7 +22,14 @@
 struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* the deadline, as clocks_boot_ns() */
-    struct sightings sightings;
+    struct followed {
+        char name[LEASE_NAME_MAX + 1];
+        struct sightings sightings;
+    } *leases;
+    size_t lease_count;
+    char *lease_names; /* for batch_statement() */
+    struct batch_answers answers;
+    struct blocking_batch batch;
     bool waits_for_locks, requires_objects;
     struct blocking_error closed; /* why there is no worker */
     struct blocking_error last, kept;
@@ -188,6 +199,15 @@ static int record(struct blocking *db, const struct blocking_error *error, bool 
     return error->result;
 }
 
+static void forget_leases(struct blocking *db)
+{
+    free(steal_ptr(db->leases));
+    free(steal_ptr(db->lease_names));
+    db->lease_count = 0;
+    db->batch = (struct blocking_batch){};
+    batch_answers_deinit(&db->answers);
+}
+
 struct blocking *blocking_new(void)
 {
     struct blocking *db = calloc(1, sizeof *db);
@@ -202,7 +222,7 @@ int blocking_connect(struct blocking *db, const struct blocking_config *config)
     struct blocking_error error = {.outcome = LEASE_RESULT_REFUSED};
 
     blocking_disconnect(db);
-    db->sightings = (struct sightings){};
+    forget_leases(db);
     db->waits_for_locks = db->requires_objects = false;
     blocking_set_timeout(db, config->limit_ns);
     int r = connect_any(db, config, &error);
@@ -244,6 +264,7 @@ struct blocking *blocking_close(struct blocking *db)
 {
     if (db) {
         worker_abandon(db->worker);
+        forget_leases(db);
         free(db);
     }
     return NULL;
@@ -259,16 +280,48 @@ uint64_t blocking_time_left_ns(const struct blocking *db)
     return clocks_until_ns(db->end_ns);
 }
 
-void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
-                             uint64_t renew_ns)
+/* NULL: the connection does not follow @lease. */
+static struct sightings *find_sightings(const struct blocking *db, const char *lease)
 {
-    sightings_set_timing(&db->sightings, heartbeat_ns, renew_ns);
-    sightings_load(&db->sightings, run_dir);
+    for (size_t i = 0; i < db->lease_count; i++)
+        if (strcmp(db->leases[i].name, lease) == 0)
+            return &db->leases[i].sightings;
+    return NULL;
 }
 
-const struct sightings *blocking_sightings(const struct blocking *db)
+void blocking_follow(struct blocking *db, const char *lease, const char *run_dir, uint64_t heartbeat_ns,
+                     uint64_t renew_ns)
 {
-    return &db->sightings;
+    if (!find_sightings(db, lease)) {
+        snprintf(HEAP_ADD(db->leases, db->lease_count)->name, sizeof db->leases->name, "%s", lease);
+        heap_append_item(&db->lease_names, FORMAT(LEASE_NAME_MAX + 3, "'%s'", lease));
+    }
+    struct sightings *sightings = find_sightings(db, lease);
+
+    sightings_set_timing(sightings, heartbeat_ns, renew_ns);
+    sightings_load(sightings, run_dir);
+}
+
+const char *blocking_followed_lease(const struct blocking *db, size_t index)
+{
+    return index < db->lease_count ? db->leases[index].name : NULL;
+}
+
+uint64_t blocking_lease_age_ms(const struct blocking *db, const char *lease, uint64_t stamp_age_ms)
+{
+    const struct sightings *sightings = find_sightings(db, lease);
+
+    return sightings ? sightings_lease_age_ms(sightings, stamp_age_ms) : stamp_age_ms;
+}
+
+struct blocking_batch *blocking_batch(struct blocking *db)
+{
+    return db->lease_count > 1 ? &db->batch : NULL;
+}
+
+void blocking_forget_answers(struct blocking *db)
+{
+    batch_answers_deinit(&db->answers);
 }
 
 const struct worker_facts *blocking_facts(const struct blocking *db)
@@ -371,6 +424,44 @@ static struct blocking_error read_table(struct blocking *db, bool causal, const 
     return error;
 }
 
+/* NULL: the batch has no answer to this query. */
+static const struct batch_answer *read_for_batch(struct blocking *db, const char *lease, const char *sql)
+{
+    char all[WORKER_SQL_MAX];
+    struct table *table = NULL;
+
+    if (!blocking_batch(db) || !find_sightings(db, lease) ||
+        batch_statement(all, sizeof all, sql, lease, db->lease_names) < 0)
+        return NULL;
+    const struct batch_answer *answer = batch_answers_find(&db->answers, all);
+
+    if (answer)
+        return answer;
+    blocking_query(db, false, all, &table, &(struct blocking_error){});
+    return batch_answers_add(&db->answers, all, table);
+}
+
+struct lease_read {
+    struct table *table;
+    uint64_t read_ms;
+    struct blocking_error error;
+};
+
+static struct lease_read read_for_lease(struct blocking *db, bool causal, const char *lease, const char *sql,
+                                        int length)
+{
+    const struct batch_answer *answer = causal || length < 0 ? NULL : read_for_batch(db, lease, sql);
+    struct lease_read read = {answer ? batch_answer_rows(answer, lease) : NULL};
+
+    if (read.table) {
+        read.read_ms = answer->read_ms;
+        return read;
+    }
+    read.error = read_table(db, causal, sql, length, &read.table);
+    read.read_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
+    return read;
+}
+
 static bool is_absent(const struct blocking *db, const struct blocking_error *error)
 {
     return answer_absent(error->error) && !db->requires_objects;
@@ -396,19 +487,37 @@ int blocking_read(struct blocking *db, bool causal, struct table **ret, const ch
     return r;
 }
 
+[[gnu::format(printf, 3, 0)]] static struct table *query_or_null(struct blocking *db, const char *lease,
+                                                                 const char *format, va_list args)
+{
+    char sql[WORKER_SQL_MAX];
+    const struct lease_read read =
+        read_for_lease(db, false, lease, sql, statement_vformat(sql, sizeof sql, format, args));
+
+    if (!is_absent(db, &read.error))
+        blocking_keep_error(db, &read.error);
+    return read.table;
+}
+
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
 {
-    struct table *table = NULL;
-    char sql[WORKER_SQL_MAX];
     va_list args;
 
     va_start(args, format);
-    const struct blocking_error error =
-        read_table(db, false, sql, statement_vformat(sql, sizeof sql, format, args), &table);
+    struct table *table = query_or_null(db, "", format, args);
 
     va_end(args);
-    if (!is_absent(db, &error))
-        blocking_keep_error(db, &error);
+    return table;
+}
+
+struct table *blocking_query_lease(struct blocking *db, const char *lease, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    struct table *table = query_or_null(db, lease, format, args);
+
+    va_end(args);
     return table;
 }
 
@@ -421,21 +530,23 @@ int blocking_refuse_answer(struct blocking *db)
 int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
                         bool *ret_found)
 {
-    _cleanup_(table_freep) struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
-    struct blocking_error error =
-        read_table(db, causal, sql, statement_read_lease(sql, sizeof sql, lease, false), &table);
+    const struct lease_read read =
+        read_for_lease(db, causal, lease, sql, statement_read_lease(sql, sizeof sql, lease, false));
+    _cleanup_(table_freep) struct table *table = read.table;
+    struct sightings *sightings = find_sightings(db, lease);
+    struct blocking_error error = read.error;
 
     *ret_found = table && table->rows > 0;
     if (!*ret_found)
         return record(db, &error, !is_absent(db, &error) && !answer_closed_by_load(error.error));
-    if (rows_lease_decode(table, 0, ret_row))
-        sightings_record_lease(&db->sightings, ret_row, clocks_boot_ns() / LEASE_NS_PER_MS);
-    else
+    if (!rows_lease_decode(table, 0, ret_row))
         error = (struct blocking_error){.result = BLOCKING_MALFORMED,
                                         .error = WORKER_ERROR_MALFORMED,
                                         .outcome = LEASE_RESULT_REFUSED,
                                         .text = ROWS_MALFORMED_TEXT};
+    else if (sightings)
+        sightings_record_lease(sightings, ret_row, read.read_ms);
     return record(db, &error, false);
 }
 
@@ -443,7 +554,14 @@ int blocking_read_crash_loop(struct blocking *db, const char *lease, struct cras
                              struct crash_loop *ret)
 {
     _cleanup_(table_freep) struct table *table = NULL;
+    _cleanup_(table_freep) struct table *crashed =
+        blocking_batch(db) ? blocking_query_lease(db, lease, CRASH_LOOP_ANY_SQL, lease) : NULL;
     char sql[WORKER_SQL_MAX];
+
+    if (crashed && crashed->rows == 0) {
+        *ret = (struct crash_loop){};
+        return BLOCKING_OK;
+    }
     const struct blocking_error error =
         read_table(db, false, sql, crash_loop_statement(sql, sizeof sql, lease, window), &table);
 
@@ -460,10 +578,12 @@ void member_rows_deinit(struct member_rows *members)
 
 int blocking_read_members(struct blocking *db, bool causal, const char *lease, struct member_rows *members)
 {
-    _cleanup_(table_freep) struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
-    struct blocking_error error = read_table(
-        db, causal, sql, statement_read_members(sql, sizeof sql, lease, TABLE_ROWS_MAX, false), &table);
+    const struct lease_read read = read_for_lease(
+        db, causal, lease, sql, statement_read_members(sql, sizeof sql, lease, TABLE_ROWS_MAX, false));
+    _cleanup_(table_freep) struct table *table = read.table;
+    struct sightings *sightings = find_sightings(db, lease);
+    struct blocking_error error = read.error;
 
     member_rows_deinit(members);
     if (!table)
@@ -474,10 +594,10 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease, s
         return record(db, &error, true);
     }
     members->count = rows_members_decode(table, members->list, table->rows);
-    sightings_record_members(&db->sightings, members->list, members->count,
-                             clocks_boot_ns() / LEASE_NS_PER_MS);
-    for (size_t i = 0; i < members->count; i++)
-        sightings_correct_member(&db->sightings, &members->list[i]);
+    if (sightings)
+        sightings_record_members(sightings, members->list, members->count, read.read_ms);
+    for (size_t i = 0; sightings && i < members->count; i++)
+        sightings_correct_member(sightings, &members->list[i]);
     return record(db, &error, false);
 }
 
@@ -572,12 +692,13 @@ int blocking_write(struct blocking *db, const char *format, ...)
 int blocking_check_replication(struct blocking *db, uint64_t limit_ns)
 {
     struct worker_result result = {};
-    struct blocking_error error;
 
     if (blocking_has_failed(db))
         return db->kept.result;
-    run_operation(db, min_u64(clocks_boot_ns() + limit_ns, db->end_ns), WORKER_LEASE_WRITE, false, "DO 0",
-                  &result, &error);
-    error.of_write = true;
-    return record(db, &error, true);
+    if (!db->batch.has_tested)
+        run_operation(db, min_u64(clocks_boot_ns() + limit_ns, db->end_ns), WORKER_LEASE_WRITE, false, "DO 0",
+                      &result, &db->batch.test);
+    db->batch.has_tested = blocking_batch(db) != NULL;
+    db->batch.test.of_write = true;
+    return record(db, &db->batch.test, true);
 }

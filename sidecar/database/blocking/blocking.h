@@ -96,17 +96,35 @@ uint64_t blocking_time_left_ns(const struct blocking *db);
 /* From now on a read is also repeated after a lock timeout, within the time limit. */
 void blocking_wait_for_locks(struct blocking *db);
 
-/*
- * Loads the local sidecar's record of when the lease row and each heartbeat changed (sightings.h). Later
- * reads of the lease and the members on @db add to the loaded copy.
- */
-void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
-                             uint64_t renew_ns);
-const struct sightings *blocking_sightings(const struct blocking *db);
-
 const struct worker_facts *blocking_facts(const struct blocking *db);
 const struct dialect *blocking_dialect(const struct blocking *db);
 const char *blocking_endpoint(const struct blocking *db);
+
+/* ---------------------------------------------------------------- the leases that a verb reads */
+
+/*
+ * Loads the local sidecar's record of when the lease row and each heartbeat changed (sightings.h). Later
+ * reads of that lease and its members add to the loaded copy, until the next blocking_connect().
+ *
+ * Several leases make a batch (database/sql/batch.h). A read for one of them that is not causal then gets
+ * its rows from the first answer to that query.
+ */
+void blocking_follow(struct blocking *db, const char *lease, const char *run_dir, uint64_t heartbeat_ns,
+                     uint64_t renew_ns);
+const char *blocking_followed_lease(const struct blocking *db, size_t index); /* NULL: past the last one */
+void blocking_forget_answers(struct blocking *db);
+
+/* See sightings_lease_age_ms(). */
+uint64_t blocking_lease_age_ms(const struct blocking *db, const char *lease, uint64_t stamp_age_ms);
+
+/* What takes time, and so is done once for all leases of a batch. */
+struct blocking_batch {
+    bool has_watched, has_sampled, is_blocked; /* report_read.c */
+    bool has_tested;                           /* with blocking_check_replication() */
+    struct blocking_error test;
+};
+
+struct blocking_batch *blocking_batch(struct blocking *db); /* NULL: there is none */
 
 /* ---------------------------------------------------------------- for code that handles each error itself */
 
@@ -148,6 +166,10 @@ blocking_vread(struct blocking *db, bool causal, struct table **ret, const char 
 /* Not causal. NULL: the schema lacks something that the query names, or blocking_has_failed(). */
 [[gnu::format(printf, 2, 3)]] struct table *blocking_query_or_null(struct blocking *db, const char *format,
                                                                    ...);
+
+/* The same for a query that batch_statement() takes. A batch may give more rows than its LIMIT. */
+[[gnu::format(printf, 3, 4)]] struct table *blocking_query_lease(struct blocking *db, const char *lease,
+                                                                 const char *format, ...);
 
 /* For an answer that its reader cannot decode. Keeps and returns BLOCKING_MALFORMED. */
 int blocking_refuse_answer(struct blocking *db);

@@ -86,6 +86,18 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
                                 member, quoted);
 }
 
+int blocking_drain(struct blocking *db, const char *lease, const char *member, const char *reason,
+                   uint64_t *ret_changed)
+{
+    char quoted[QUOTED_SIZE];
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return refuse_value(db, -EINVAL);
+    return quote(db, "", reason, quoted)
+               ?: blocking_call(db, ret_changed, "CALL galera_lease.drain('%s', '%s', %s)", lease, member,
+                                quoted);
+}
+
 int blocking_read_request(struct blocking *db, uint64_t request, struct request_state *ret)
 {
     _cleanup_(table_freep) struct table *table = NULL;

@@ -31,6 +31,10 @@ bool blocking_request_found_no_holder(const struct blocking_error *error);
 [[nodiscard]] int blocking_forget_member(struct blocking *db, const char *lease, const char *member,
                                          const char *reason);
 
+/* R41. *@ret_changed is 0 if the member was drained already. */
+[[nodiscard]] int blocking_drain(struct blocking *db, const char *lease, const char *member,
+                                 const char *reason, uint64_t *ret_changed);
+
 struct request_state {
     bool found;                         /* this node has applied the request */
     char claimed_by[ROWS_WORD_MAX + 1]; /* empty until a member takes it */

@@ -19,12 +19,12 @@
  * pulse's age may be negative. Below -1 s it is decoded as "no pulse".
  */
 #define AGES_SQL                                                                                             \
-    "SELECT (SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, renewed_at, UTC_TIMESTAMP(3)) DIV 1000) "         \
-    "FROM galera_lease.leader WHERE lease = '%s'), "                                                         \
+    "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, l.renewed_at, UTC_TIMESTAMP(3)) DIV 1000), "              \
     "(SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, MAX(seen_at), UTC_TIMESTAMP(3)) DIV 1000) "              \
-    "FROM galera_lease.member WHERE lease = '%s'), "                                                         \
-    "(SELECT IF(age BETWEEN -1000 AND 0, 0, age) FROM "                                                      \
-    "(SELECT ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ_SQL " / 1000) AS age) p)"
+    "FROM galera_lease.member WHERE lease = l.name), "                                                       \
+    "ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ_SQL " / 1000) + %d "                                 \
+    "FROM galera_lease.lease l WHERE l.name = '%s'"
+#define PULSE_AHEAD_MAX_MS 1000
 
 /*
  * Reads the node's last commit, and how much work waits there. Galera's queues are not enough: with many
@@ -42,12 +42,14 @@
 /* Ages by the rows' timestamps. Only the pulse's timestamp surely comes from this node's clock. */
 static struct freshness_ages read_stamp_ages(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, AGES_SQL, lease, lease, lease);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_lease(db, lease, AGES_SQL, lease, PULSE_AHEAD_MAX_MS, lease);
     struct freshness_ages ages = {FRESHNESS_NEVER, FRESHNESS_NEVER, FRESHNESS_NEVER};
 
     table_u64(t, 0, 0, &ages.renewal_ms);
     table_u64(t, 0, 1, &ages.heartbeat_ms);
-    table_u64(t, 0, 2, &ages.pulse_ms);
+    if (table_u64(t, 0, 2, &ages.pulse_ms))
+        ages.pulse_ms = sub_u64(ages.pulse_ms, PULSE_AHEAD_MAX_MS);
     return ages;
 }
 
@@ -62,7 +64,7 @@ static struct backlog read_backlog(struct blocking *db)
     return backlog;
 }
 
-static bool node_blocked(struct blocking *db)
+static bool sample_backlog(struct blocking *db)
 {
     struct backlog first = read_backlog(db);
 
@@ -70,6 +72,16 @@ static bool node_blocked(struct blocking *db)
         return false;
     wait_pause(SAMPLE_PAUSE_NS);
     return freshness_backlog_persists(first, read_backlog(db));
+}
+
+static bool node_blocked(struct blocking *db)
+{
+    struct blocking_batch *batch = blocking_batch(db) ?: &(struct blocking_batch){};
+
+    if (!batch->has_sampled)
+        batch->is_blocked = sample_backlog(db);
+    batch->has_sampled = true;
+    return batch->is_blocked;
 }
 
 /* Corrects the ages by when we saw the rows change: the timestamps may come from other nodes' clocks. */
@@ -85,7 +97,7 @@ static struct freshness_ages correct_ages(struct blocking *db, const char *lease
     if (newest_ms != FRESHNESS_NEVER)
         ages.heartbeat_ms = newest_ms;
     if (ages.renewal_ms != FRESHNESS_NEVER)
-        ages.renewal_ms = sightings_lease_age_ms(blocking_sightings(db), ages.renewal_ms);
+        ages.renewal_ms = blocking_lease_age_ms(db, lease, ages.renewal_ms);
     return ages;
 }
 
@@ -118,16 +130,32 @@ static bool has_unwatched_member(struct blocking *db, const char *lease)
     return false;
 }
 
-bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns)
+/* With @reads_rows it also records whether each lease row has changed. */
+static bool any_is_unwatched(struct blocking *db, bool reads_rows)
 {
-    const struct wait wait = wait_for(limit_ns, WATCH_PAUSE_NS);
-    bool waited = false, found;
+    bool is_unwatched = false, found;
     struct lease_row row;
+    const char *lease;
 
-    while (!wait_is_over(&wait) && has_unwatched_member(db, lease) && wait_again(&wait)) {
-        blocking_read_lease(db, false, lease, &row, &found); /* records whether the row has changed */
+    for (size_t i = 0; (lease = blocking_followed_lease(db, i)); i++) {
+        if (reads_rows)
+            blocking_read_lease(db, false, lease, &row, &found);
+        is_unwatched |= has_unwatched_member(db, lease);
+    }
+    return is_unwatched;
+}
+
+bool freshness_watch(struct blocking *db, uint64_t limit_ns)
+{
+    struct blocking_batch *batch = blocking_batch(db) ?: &(struct blocking_batch){};
+    const struct wait wait = wait_for(limit_ns, WATCH_PAUSE_NS);
+    bool waited = false;
+
+    while (!batch->has_watched && !wait_is_over(&wait) && any_is_unwatched(db, waited) && wait_again(&wait)) {
+        blocking_forget_answers(db);
         waited = true;
     }
+    batch->has_watched = true;
     return waited;
 }
 
@@ -138,7 +166,7 @@ struct freshness freshness_read_watched(struct blocking *db, const char *lease, 
     bool found;
 
     /* Stale rows mean that writes do not arrive, so it is useless to wait for heartbeats. */
-    if (freshness.stale_ms > 0 || !freshness_watch(db, lease, limit_ns))
+    if (freshness.stale_ms > 0 || !freshness_watch(db, limit_ns))
         return freshness;
     blocking_read_lease(db, false, lease, row, &found);
     return freshness_read(db, lease, row, ttl_ms);
@@ -157,8 +185,8 @@ static uint64_t number_at(const struct table *table, size_t row, size_t column)
 static bool read_members(struct blocking *db, const char *lease, struct sync_summary *s)
 {
     enum { NAME, UNSTORED_MS, PROBLEM, REMEDY };
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        db,
+    _cleanup_(table_freep) struct table *t = blocking_query_lease(
+        db, lease,
         "SELECT member, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, unstored_at, UTC_TIMESTAMP(3)) DIV 1000), "
         "problem, remedy FROM galera_lease.file_member WHERE lease = '%s' ORDER BY member LIMIT %d",
         lease, LEASE_MEMBERS_MAX);
@@ -179,10 +207,10 @@ void sync_summary_read(struct blocking *db, const char *lease, struct sync_summa
 {
     enum { SYNC, SNAPSHOT, PROVEN, AGE_S, FILES, BYTES, TORN, RESTORE_ASKED, OWNER, TABLE_BYTES };
     _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db,
-                               "SELECT sync, snapshot, proven, age_s, files, bytes, torn, restore_asked, "
-                               "owner, table_bytes FROM galera_lease.files WHERE lease = '%s'",
-                               lease);
+        blocking_query_lease(db, lease,
+                             "SELECT sync, snapshot, proven, age_s, files, bytes, torn, restore_asked, "
+                             "owner, table_bytes FROM galera_lease.files WHERE lease = '%s'",
+                             lease);
 
     memset(ret, 0, sizeof *ret);
     if (!t || !read_members(db, lease, ret))
@@ -199,7 +227,7 @@ void sync_summary_read(struct blocking *db, const char *lease, struct sync_summa
     ret->restore_asked = table_equals(t, 0, RESTORE_ASKED, "1");
     utf8_copy(ret->owner, sizeof ret->owner, table_text(t, 0, OWNER));
     ret->usage.table_bytes = number_at(t, 0, TABLE_BYTES);
-    _cleanup_(table_freep) struct table *usage = blocking_query_or_null(db, SYNC_USAGE_SQL, lease);
+    _cleanup_(table_freep) struct table *usage = blocking_query_lease(db, lease, SYNC_USAGE_SQL, lease);
 
     sync_usage_decode(usage, &ret->usage);
 }

@@ -17,11 +17,11 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
                                 uint64_t ttl_ms);
 
 /*
- * Waits until each member has sent a heartbeat or missed two, at most for @limit_ns. False: it did not wait.
- * That is normal on a host with a sidecar, because the sidecar has already recorded when each heartbeat
- * changed.
+ * Waits until each member of the followed leases has sent a heartbeat or missed two, at most for @limit_ns.
+ * A batch waits only once. False: it did not wait. That is normal on a host with a sidecar, because the
+ * sidecar has already recorded when each heartbeat changed.
  */
-bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
+bool freshness_watch(struct blocking *db, uint64_t limit_ns);
 
 /*
  * Like freshness_read(), but waits for heartbeats if needed (freshness_watch()), and then reads @row again.

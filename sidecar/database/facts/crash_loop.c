@@ -47,12 +47,13 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
     return statement_format(
         buffer, size,
         "SELECT GREATEST(0, age_ms), reason LIKE 'promote-failed%%', epoch, member, reason FROM "
-        "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_SQL ") DIV 1000 AS age_ms, "
-        "epoch, member, reason FROM (SELECT at, clock_offset_ms, epoch, member, reason FROM "
-        "galera_lease.event "
-        "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' ORDER BY epoch DESC LIMIT %d) e) c "
-        "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms LIMIT %d",
-        lease, lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
+        "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_OF(
+            "'%s'") ") DIV 1000 AS age_ms, "
+                    "epoch, member, reason FROM (SELECT at, clock_offset_ms, epoch, member, reason FROM "
+                    "galera_lease.event "
+                    "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' ORDER BY epoch DESC LIMIT %d) e) c "
+                    "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms LIMIT %d",
+        lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
 }
 
 /*

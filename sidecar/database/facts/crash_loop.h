@@ -40,6 +40,11 @@ static inline bool crash_loop_active(const struct crash_loop *loop)
 
 struct crash_loop_window crash_loop_window(const struct lease_timing *timing, uint64_t restart_window_ns);
 
+/* Has a row if the lease %s has any crash. */
+#define CRASH_LOOP_ANY_SQL                                                                                   \
+    "SELECT 1 FROM galera_lease.lease l WHERE l.name = '%s' AND (SELECT 1 FROM galera_lease.event e "        \
+    "WHERE e.lease = l.name AND e.what = 'crashed' LIMIT 1)"
+
 /* The query for crash_loop_decode(). Returns its length, or -E2BIG / -EINVAL. */
 int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window);
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret);

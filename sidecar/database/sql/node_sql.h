@@ -62,5 +62,9 @@
 
 #define NODE_GRANTS_SQL "SHOW GRANTS"
 
-/* Takes the lease, and whether to ask as a sidecar or as an operator. It changes nothing. */
-#define NODE_ACCESS_SQL "CALL galera_lease.require_access('%s', %d)"
+/*
+ * Both take the lease, and whether to ask as a sidecar or as an operator. They change nothing. The first has
+ * no table as its answer, which ends the connection of a read. The second is for a dialect with blocks.
+ */
+#define NODE_ACCESS_SQL          "CALL galera_lease.require_access('%s', %d)"
+#define NODE_ACCESS_IN_BLOCK_SQL "BEGIN NOT ATOMIC " NODE_ACCESS_SQL "; SELECT 1; END"

@@ -140,6 +140,9 @@ static const struct {
 } stand_ins[] = {
     {DRAIN_TABLE_SQL, "(SELECT NULL AS lease, NULL AS member, NULL AS drained_at, NULL AS drained_by, "
                       "NULL AS reason) "},
+    /* Its roles may not read that view. */
+    {SHARED_CLOCK_SQL,
+     SHARED_TIME_NEWEST_SQL " + INTERVAL (SELECT MIN(seen_s) FROM galera_lease.controllers) SECOND"},
 };
 
 struct span {

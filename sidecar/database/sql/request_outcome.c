@@ -32,6 +32,8 @@ struct request_outcome request_outcome_decode(const char *text)
         strcpy(o.unstored, unstored + strspn(unstored, ".: "));
     } else if (strcmp(rest, OUTCOME_JOB_REFUSAL) == 0) {
         o.cause = OUTCOME_CAUSE_JOB;
+    } else if (strcmp(rest, OUTCOME_NO_HOLD) == 0 || strcmp(rest, OUTCOME_NO_ALARM) == 0) {
+        o.cause = OUTCOME_CAUSE_NEEDLESS;
     } else if (o.standing == OUTCOME_REFUSED && strstr(rest, OUTCOME_UNREHEARSED_TEXT)) {
         o.cause = OUTCOME_CAUSE_UNREHEARSED;
     }

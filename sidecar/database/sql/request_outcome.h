@@ -7,6 +7,8 @@
 #include "database/sql/rows.h"
 
 #define OUTCOME_JOB_REFUSAL      "refused: a job of a timer runs"
+#define OUTCOME_NO_HOLD          "refused: there is no hold to end"
+#define OUTCOME_NO_ALARM         "refused: there is no open alarm"
 #define OUTCOME_UNSTORED_TEXT    "files are not stored"
 #define OUTCOME_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
 #define OUTCOME_FORCED_TEXT      ". It was stopped by force: " /* ends an outcome, with the cause (R5.13) */
@@ -18,6 +20,7 @@ struct request_outcome {
         OUTCOME_CAUSE_JOB,         /* R37.6 */
         OUTCOME_CAUSE_UNSTORED,    /* R18.13; such a request may be done all the same */
         OUTCOME_CAUSE_UNREHEARSED, /* R36.7 */
+        OUTCOME_CAUSE_NEEDLESS,    /* there was nothing to do */
     } cause;
     /* Sanitised. Each may be empty. */
     char text[ROWS_TEXT_MAX + 1];     /* the whole outcome */

@@ -26,11 +26,13 @@
  */
 #define SHARED_TIME_NEWEST_SQL SHARED_TIME_NEWEST_WHERE("seen_at < UTC_TIMESTAMP() + INTERVAL 100 YEAR")
 
-/* The shared time now, from the members of a lease. Takes the name of the lease twice. */
-#define SHARED_TIME_LEASE_SQL SHARED_TIME_NEWEST_WHERE("lease = '%s'")
-#define SHARED_TIME_NOW_SQL                                                                                  \
-    "COALESCE(" SHARED_TIME_LEASE_SQL " + INTERVAL "                                                         \
-    "(SELECT MIN(seen_s) FROM galera_lease.controllers WHERE lease = '%s') SECOND, UTC_TIMESTAMP(3))"
+/* database/sql/previous.c looks for this text. */
+#define SHARED_CLOCK_SQL "(SELECT now FROM galera_lease.shared_clock)"
+
+/* The shared time now. For a lease whose members have no offsets, it is the node's time. */
+#define SHARED_TIME_NOW_OF(lease)                                                                            \
+    "IF((SELECT COUNT(clock_offset_ms) FROM galera_lease.member WHERE lease = " lease                        \
+    ") > 0, " SHARED_CLOCK_SQL ", UTC_TIMESTAMP(3))"
 
 #define SHARED_TIME_MS(time_sql) "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', " time_sql ") DIV 1000"
 

@@ -84,6 +84,20 @@ bool table_add_row(struct table *table, char *const *values, const unsigned long
     return true;
 }
 
+bool table_copy_row(struct table *table, const struct table *from, size_t row, size_t first_column)
+{
+    char *values[TABLE_COLUMNS_MAX] = {};
+    unsigned long sizes[TABLE_COLUMNS_MAX] = {};
+
+    for (size_t i = 0; i < table->columns; i++) {
+        const struct table_cell *cell = table_cell(from, row, first_column + i);
+
+        values[i] = cell ? (char *)cell->data : NULL;
+        sizes[i] = cell ? cell->size : 0;
+    }
+    return table_add_row(table, values, sizes);
+}
+
 struct table *table_free(struct table *table)
 {
     if (!table)

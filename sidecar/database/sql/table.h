@@ -47,6 +47,9 @@ struct table *table_new(size_t columns);
 /* Copies a row. False: a limit is exceeded, or memory ran out. The table must then be freed. */
 bool table_add_row(struct table *table, char *const *values, const unsigned long *sizes);
 
+/* The same for a row of @from, whose cells begin at @first_column. */
+bool table_copy_row(struct table *table, const struct table *from, size_t row, size_t first_column);
+
 struct table *table_free(struct table *table);
 static inline void table_freep(struct table **table)
 {

@@ -48,8 +48,9 @@
 
 /* Reads the milliseconds since the last renewal, and the end and reason of the hold. */
 #define RENEWAL_SQL                                                                                          \
-    "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                 \
-    ") DIV 1000), hold_until, hold_reason FROM galera_lease.lease_and_epoch l WHERE name = '%s'"
+    "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL                                          \
+    ", " SHARED_TIME_NOW_OF("l.name") ") DIV 1000), hold_until, hold_reason FROM "                           \
+                                      "galera_lease.lease_and_epoch l WHERE l.name = '%s'"
 
 #define PULSE_SQL "SELECT " PULSE_READ_SQL
 
