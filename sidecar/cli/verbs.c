@@ -97,6 +97,11 @@ static const struct cli_verb verbs[] = {
      .group = "Maintain and repair", .example = "--for 30m --reason 'database upgrade'"},
     {"unhold", QUERY_FLAGS WAIT_FLAGS "all", 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
      .example = "--no-wait"},
+    {"drain", QUERY_FLAGS "member reason after-job yes force ignore-rehearsal", 30, verb_drain,
+     "take a host out of all elections, and move its leases away", .stops_controller = true,
+     .action = ACTION_STEP_DOWN, .example = "node3 --reason 'new kernel'"},
+    {"undrain", QUERY_FLAGS "member", 10, verb_undrain, "let a drained host be elected again",
+     .example = "node3"},
     {"alarm ack", QUERY_FLAGS WAIT_FLAGS "all reason", 10, verb_request,
      "acknowledge the open alarms of the lease", .action = ACTION_ACK,
      .example = "--reason 'the files are copied back'"},
@@ -252,7 +257,7 @@ static bool is_for_site(const struct cli_verb *v, const struct cli_options *o)
 /* Which lease is deleted must be said. A drain concerns the whole host. */
 static bool has_default_lease(const struct cli_verb *v)
 {
-    return v->run != NULL;
+    return true && v->run != verb_drain && v->run != verb_undrain;
 }
 
 static void choose_config(const struct cli_verb *v, struct cli_options *o)

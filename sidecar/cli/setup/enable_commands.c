@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "cli/service.h"
+#include "cli/setup/enable_drain.h"
 #include "cli/setup/enable_selftest.h"
 #include "util/advice.h"
 #include "util/format.h"
@@ -118,6 +119,7 @@ int enable_commands(struct plan *plan, struct session *s, struct first_host *fir
     const struct cli_options *o = s->options;
     struct config *c = s->config;
     struct enable_selftest selftest = {.options = o, .config = c};
+    struct enable_drain drain = {.session = s};
     int r = enable_commands_verify_user(c->command_user);
 
     if (r != CLI_OK)
@@ -130,6 +132,7 @@ int enable_commands(struct plan *plan, struct session *s, struct first_host *fir
         r = enable_options_match_config(o, c, &(struct units){}) ?: enable_config_edit(edit) ?: require_lease(s)
             ?: enable_config_verify_endpoints(edit, s);
     r = r ?: enable_selftest_plan(plan, &selftest, first ? first->admin : s, false);
+    r = r ?: enable_drain_plan(plan, &drain, first ? first->admin : s, false);
     if (r != CLI_OK)
         return r;
     enable_config_plan(plan, edit);

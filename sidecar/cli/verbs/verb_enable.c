@@ -12,6 +12,7 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_commands.h"
+#include "cli/setup/enable_drain.h"
 #include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_notes.h"
 #include "cli/setup/enable_options.h"
@@ -51,6 +52,7 @@ struct enable {
     struct service service;
     struct membership lease;
     struct enable_config edit;
+    struct enable_drain drain;
     struct enable_hooks hooks;
     struct enable_sync sync;
     struct enable_selftest selftest;
@@ -283,6 +285,8 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
     }
     if (r == CLI_OK && !e->options.reload)
         r = enable_selftest_plan(plan, &e->selftest, s, e->service.running);
+    if (r == CLI_OK && !e->options.reload && !e->service.running)
+        r = enable_drain_plan(plan, &e->drain, s, !e->lease.has_other_members && !e->lease.stopped);
     r = r ?: session_require_reads(s, "cannot read the lease, so nothing was changed");
     blocking_disconnect(e->session->db); /* init may follow */
     if (!e->is_first_host)
@@ -565,6 +569,7 @@ static int enable(struct session *s, json_t *lines)
         .options = *given,
         .config = c,
         .first_host = {.admin = &e.admin},
+        .drain = {.session = s},
         .edit = {.options = &e.options, .config = c},
         .floating_ips = {.config = c, .lease = &e.lease, .service = &e.service},
         .hooks = {.session = s, .options = &e.options, .config = c, .lease = &e.lease, .service = &e.service},
