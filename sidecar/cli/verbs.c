@@ -41,6 +41,8 @@ static const struct cli_verb verbs[] = {
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS ADMIN_FLAGS "start-as-before yes dry-run json", 10, verb_disable,
      "undo enable: the controller moves to another member", .example = "--dry-run"},
+    {"delete", QUERY_FLAGS LOGIN_FLAGS "yes", 60, verb_delete,
+     "delete a lease without members from the database", .example = "--lease app"},
     {"init", QUERY_FLAGS INIT_FLAGS "restored confine print-sql dialect lease-table", 60, verb_init,
      "create schema, lease row and account; safe to repeat", .example = "--print-sql"},
     {"selftest", QUERY_FLAGS, SELFTEST_LIMIT_S, verb_selftest,
@@ -257,7 +259,7 @@ static bool is_for_site(const struct cli_verb *v, const struct cli_options *o)
 /* Which lease is deleted must be said. A drain concerns the whole host. */
 static bool has_default_lease(const struct cli_verb *v)
 {
-    return true && v->run != verb_drain && v->run != verb_undrain;
+    return v->run != verb_delete && v->run != verb_drain && v->run != verb_undrain;
 }
 
 static void choose_config(const struct cli_verb *v, struct cli_options *o)

@@ -214,6 +214,18 @@ def raise_alarm(s):
     )
 
 
+def drained(s):
+    pair(s)
+    s.reset = lambda: s.do("drain", "m2", "--reason", "test")
+    s.effect = lambda: s.sql("SELECT member FROM galera_lease.drains WHERE lease = LEASE")
+
+
+def new_lease(s):
+    idle(s)
+    s.reset = s.group.init
+    s.effect = lambda: s.sql("SELECT COUNT(*) FROM galera_lease.lease WHERE name = LEASE")
+
+
 def new_hold(s):
     alone(s)
     s.reset = lambda: s.do("hold", "--for", "1m", "--reason", "test")
@@ -357,6 +369,11 @@ CASES = [
     (dead_holder, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (damaged_row, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (pair, "forget --member m2", 1, "nothing was changed", SLOW),
+    (pair, "drain m2 --reason test", 0, "m2 is drained", SLOW),
+    (alone, "drain --reason test", 1, "no member but m1", ORDINARY),
+    (drained, "undrain m2", 0, "can be elected again", ORDINARY),
+    (new_lease, "delete --yes --socket {m.node.socket}", 0, "is deleted", SLOW),
+    (alone, "delete --yes --socket {m.node.socket}", 1, "holds the lease", ORDINARY),
     (idle, FIRST_ENABLE, 0, "systemctl enable", ORDINARY),
     (other_cluster, FIRST_ENABLE, 1, "--accept-cluster", IN_CI),
     (second_host, FIRST_ENABLE, 1, "another host of this cluster", IN_SLICE),
