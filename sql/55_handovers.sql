@@ -153,7 +153,8 @@ LEFT JOIN galera_lease.event kept ON kept.alarm AND kept.id = (
     AND e.member = COALESCE(h.from_member, e.member) ORDER BY e.at LIMIT 1);
 
 -- The downtime is an estimate unless the old leader stopped a healthy controller in time, and the new one was
--- healthy at once. Recent files were stored at most 3 s before the old controller ended (R18.26).
+-- healthy at once. no_quorum_s is the part of it in which the new leader reached no quorum (R43.3).
+-- Recent files were stored at most 3 s before the old controller ended (R18.26).
 CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost
 SQL SECURITY INVOKER /* or DEFINER */
 VIEW galera_lease.handovers AS
@@ -174,7 +175,9 @@ SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_mem
        CAST(CASE h.files WHEN 'complete' THEN 0 WHEN 'old' THEN h.files_age_ms / 1000
                          WHEN 'recent' THEN h.down_s + 3 END AS DECIMAL(14,1)) AS files_age_s,
        h.files <=> 'recent' AS files_age_estimated, h.files_note AS files_note,
-       forced.reason AS forced_stop, late.reason AS late_fence
+       forced.reason AS forced_stop, late.reason AS late_fence,
+       CAST(LEAST(TIMESTAMPDIFF(MICROSECOND, lost.at, back.at) / 1000000, h.down_s) AS DECIMAL(14,1))
+           AS no_quorum_s
 FROM galera_lease.handover_files h
 LEFT JOIN galera_lease.event forced ON forced.id = (
     SELECT e.id FROM galera_lease.events_by_kind e
@@ -183,6 +186,12 @@ LEFT JOIN galera_lease.event late ON late.id = (
     SELECT e.id FROM galera_lease.events_by_kind e
     WHERE e.lease = h.lease AND e.what = 'late-fence' AND e.epoch >= h.from_epoch AND e.epoch < h.epoch
     ORDER BY e.epoch DESC, e.at DESC LIMIT 1)
+LEFT JOIN galera_lease.event back ON back.id = (
+    SELECT e.id FROM galera_lease.events_by_kind e
+    WHERE e.lease = h.lease AND e.what = 'quorum-back' AND e.epoch <= h.epoch AND e.member = h.to_member
+    AND e.at <= h.at AND e.at + INTERVAL e.clock_offset_ms * 1000 MICROSECOND > h.down_at
+    ORDER BY e.at DESC LIMIT 1)
+LEFT JOIN galera_lease.event lost ON lost.origin = back.origin AND lost.number = back.number - 1
 LEFT JOIN galera_lease.request r ON r.id = (
     SELECT MIN(q.id) FROM galera_lease.request q FORCE INDEX (request_epoch)
     WHERE q.lease = h.lease AND q.epoch = h.from_epoch AND q.outcome NOT LIKE 'refused%'

@@ -219,6 +219,8 @@ static json_t *events_json(const struct config_events *e)
             json_array_append_new(list, json_string(lease_note_name(note)));
     if (e->alarms)
         json_array_append_new(list, json_string("alarm"));
+    if (e->changes)
+        json_array_append_new(list, json_string(CONFIG_EVENT_CHANGE));
     return list;
 }
 

@@ -36,8 +36,12 @@ struct config_origin {
 /* The events that a webhook receives. */
 struct config_events {
     uint32_t notes; /* one bit for each enum lease_note */
-    bool alarms;    /* also every alarm */
+    bool alarms;    /* also every alarm, each outage and each lost quorum, and their ends */
+    bool changes;   /* also each change of leader */
 };
+
+#define CONFIG_EVENT_CHANGE   "leader-changed"
+#define CONFIG_DEFAULT_EVENTS ((struct config_events){1u << LEASE_NOTE_ROLE, true, true})
 
 struct config_webhook {
     char url[CONFIG_URL_MAX];

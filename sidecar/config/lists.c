@@ -63,8 +63,10 @@ static void reject_event(struct config_reader *r, const struct entry *e)
 
     for (enum lease_note note = LEASE_NOTE_ROLE + 1; note <= LEASE_NOTE_LAST; note++)
         heap_append_item(&names, lease_note_name(note));
-    reject(r, e, "there is no event \"%.64s\": \"role\", \"alarm\" (any of them), or one of %s", e->text,
-           names);
+    reject(r, e,
+           "there is no event \"%.64s\": \"role\", \"" CONFIG_EVENT_CHANGE
+           "\", \"alarm\" (any of them), or one of %s",
+           e->text, names);
 }
 
 static void add_event(struct config_reader *r, const struct entry *e)
@@ -76,6 +78,8 @@ static void add_event(struct config_reader *r, const struct entry *e)
         note++;
     if (strcmp(e->text, "alarm") == 0)
         events->alarms = true;
+    else if (strcmp(e->text, CONFIG_EVENT_CHANGE) == 0)
+        events->changes = true;
     else if (note <= LEASE_NOTE_LAST)
         events->notes |= 1u << note;
     else

@@ -18,7 +18,8 @@ const struct option_row option_webhook_rows[] = {
     {"secret_file", OPTION_PATH, OPTION_SECRET, FIELD(secret_file), "", 0, 0,
      "the key that signs notices, in a private file; empty: not signed"},
     {"events", OPTION_EVENTS, 0, FIELD(events), NULL, 0, 0,
-     "the events to send: \"role\", \"alarm\" (any), or events by name", "(\"role\", \"alarm\")"},
+     "the events to send: \"role\", \"leader-changed\", \"alarm\" (any), or events by name",
+     "(\"role\", \"alarm\", \"leader-changed\")"},
     {"ca_file", OPTION_PATH, OPTION_PEM, FIELD(ca_file), "", 0, 0,
      "CA certificates for it, as PEM; empty: the system's CAs"},
     {"timeout", OPTION_DURATION, 0, FIELD(timeout_ns), "10s", 100, 60000, "time for one delivery"},
@@ -60,7 +61,7 @@ static void store_webhook(struct config_reader *r, const config_setting_t *group
         config_check_option_file(r, o, given);
     }
     if (!config_setting_get_member(group, "events"))
-        w->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
+        w->events = CONFIG_DEFAULT_EVENTS;
 }
 
 void config_store_webhooks(struct config_reader *r, const config_setting_t *s)

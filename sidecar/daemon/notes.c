@@ -221,6 +221,7 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
     starts_apply_note(&sc->starts, c, hooks_overdue_run(&sc->hooks), requests_current(&sc->requests)->origin);
     timers_apply_note(&sc->timers, c);
     once_apply_note(&sc->once, c);
+    announcements_apply_note(&sc->announcements, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
         escapes_note_alarm(&sc->escapes);

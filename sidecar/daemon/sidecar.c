@@ -276,6 +276,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(&sc->status, a) &&
         client_overload_pause_ns(sc->ctx.client) == 0)
         members_read(&sc->members);
+    announcements_take_answer(&sc->announcements, a);
     switch (a->kind) {
     case CLIENT_READ: on_read(sc, a); break;
     case CLIENT_WRITE: on_write(sc, a); break;
@@ -337,6 +338,7 @@ static void on_tick(void *userdata)
     history_prune_if_due(&sc->history);
     service_send_pending();
     lease_facts_query_if_due(&sc->facts, &status_view(&sc->status)->report);
+    announcements_tick(&sc->announcements, &status_view(&sc->status)->report);
     loop_set_inexact_timer(sc->ctx.loop, TIMER_TICK, TICK_NS, on_tick, sc);
 }
 

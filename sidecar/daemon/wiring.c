@@ -62,8 +62,9 @@ void wiring_connect(struct sidecar *sc)
     WIRE(heartbeats, &sc->detail, &sc->http_child, &sc->members, &sc->monitors, &sc->packages, &sc->turn,
          &sc->why_not);
     WIRE(facts, &sc->copy_watch, &sc->errors, &sc->history, &sc->runs);
-    WIRE(status, &sc->errors, &sc->facts, &sc->failback, &sc->floating_ips, &sc->guardian, &sc->http_child,
-         &sc->monitors, &sc->notifications, &sc->reload, &sc->stall_status, &sc->starts, &sc->stops,
-         &sc->sync, &sc->why_not);
+    WIRE(announcements, &sc->history, &sc->http_child, &sc->notifications, &sc->starts);
+    WIRE(status, &sc->announcements, &sc->errors, &sc->facts, &sc->failback, &sc->floating_ips, &sc->guardian,
+         &sc->http_child, &sc->monitors, &sc->notifications, &sc->reload, &sc->stall_status, &sc->starts,
+         &sc->stops, &sc->sync, &sc->why_not);
     WIRE_CONTEXT(warnings);
 }

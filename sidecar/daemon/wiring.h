@@ -48,6 +48,7 @@
 #include "daemon/status/warnings.h"
 #include "daemon/status/why_not.h"
 #include "daemon/tracing.h"
+#include "daemon/web/announcements.h"
 #include "daemon/web/http_child.h"
 #include "daemon/web/monitors.h"
 #include "daemon/web/notifications.h"
@@ -68,6 +69,7 @@ struct sidecar {
     struct errors errors;
     struct guardian_link guardian;
     struct http_child http_child;
+    struct announcements announcements;
     struct history history;
     struct notifications notifications;
     struct runs runs;

@@ -8,6 +8,7 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
+#include "util/wordlist.h"
 
 /* Texts for the causes of a handover. A cause that is not listed goes to reason_explain_row(). */
 static const struct {
@@ -90,7 +91,7 @@ void handover_describe(const struct table *t, size_t row, struct handover_text *
 {
     const char *from = table_text(t, row, HANDOVER_FROM), *reason = table_text(t, row, HANDOVER_REASON),
                *login = table_text(t, row, HANDOVER_LOGIN);
-    uint64_t down_ms;
+    uint64_t down_ms, lost_ms;
 
     utf8_copy(ret->at, sizeof ret->at, table_text(t, row, HANDOVER_AT));
     utf8_copy(ret->from, sizeof ret->from, from[0] ? from : "-");
@@ -102,6 +103,10 @@ void handover_describe(const struct table *t, size_t row, struct handover_text *
     describe_cause(table_text(t, row, HANDOVER_CAUSE), from, ret->why);
     if (reason[0])
         strbuf_append_or_cut(ret->why, sizeof ret->why, ": %s", reason);
+    if (table_u64(t, row, HANDOVER_NO_QUORUM_MS, &lost_ms))
+        strbuf_append_or_cut(ret->why, sizeof ret->why,
+                             "; for %s of the downtime %s reached no database quorum",
+                             handover_format_span(lost_ms, true, (char[HANDOVER_SPAN_SIZE]){""}), ret->to);
     snprintf(ret->asked_by, sizeof ret->asked_by, "%s%s%s", login, login[0] ? " as " : "",
              table_text(t, row, HANDOVER_WHO));
     describe_stop(t, row, ret->stop);
@@ -111,12 +116,38 @@ void handover_describe(const struct table *t, size_t row, struct handover_text *
     utf8_sanitise(ret->files);
 }
 
+bool handover_is_failover(const struct table *t, size_t row)
+{
+    return table_text(t, row, HANDOVER_FROM)[0] &&
+           !wordlist_has("switchover step-down drill failback stop shutdown restart free adopt",
+                         table_text(t, row, HANDOVER_CAUSE));
+}
+
+void handover_sentence(const struct table *t, size_t row, char *buf, size_t size)
+{
+    const char *from = table_text(t, row, HANDOVER_FROM);
+    struct handover_text text;
+
+    handover_describe(t, row, &text);
+    snprintf(buf, size, "%s leads %s%s", text.to,
+             !from[0]                     ? "now"
+             : strcmp(from, text.to) == 0 ? "again"
+                                          : "in place of ",
+             from[0] && strcmp(from, text.to) != 0 ? text.from : "");
+    if (table_cell(t, row, HANDOVER_DOWNTIME_MS))
+        strbuf_append_or_cut(buf, size, ", after a downtime of %s", text.downtime);
+    strbuf_append_or_cut(buf, size, ". Why: %s%s%s", text.why, text.asked_by[0] ? "; asked by " : "",
+                         text.asked_by);
+    utf8_sanitise(buf);
+}
+
 static json_t *cell_json(const struct table *t, size_t row, enum handover_column column)
 {
     char text[HANDOVER_TEXT_SIZE];
     uint64_t number;
 
-    if (column == HANDOVER_EPOCH || column == HANDOVER_DOWNTIME_MS || column == HANDOVER_FILES_AGE_MS)
+    if (column == HANDOVER_EPOCH || column == HANDOVER_DOWNTIME_MS || column == HANDOVER_FILES_AGE_MS ||
+        column == HANDOVER_NO_QUORUM_MS)
         return table_u64(t, row, column, &number) ? json_integer((json_int_t)number) : json_null();
     if (column == HANDOVER_DOWNTIME_ESTIMATED || column == HANDOVER_FILES_AGE_ESTIMATED)
         return json_boolean(is_true(t, row, column));
@@ -143,6 +174,7 @@ json_t *handover_json(const struct table *t, size_t row)
         [HANDOVER_FILES_NOTE] = "files_note",
         [HANDOVER_FORCED_STOP] = "forced_stop",
         [HANDOVER_LATE_FENCE] = "late_fence",
+        [HANDOVER_NO_QUORUM_MS] = "no_quorum_ms",
     };
     json_t *object = json_object();
     struct handover_text text;

@@ -22,6 +22,12 @@ struct handover_text {
 /* @table is an answer to HANDOVERS_SQL. */
 void handover_describe(const struct table *table, size_t row, struct handover_text *ret);
 
+/* From, to, the downtime and why, for a notice. */
+void handover_sentence(const struct table *table, size_t row, char *buf, size_t size);
+
+/* Has a leader been replaced although nobody had asked for it? */
+bool handover_is_failover(const struct table *table, size_t row);
+
 /* The columns and the texts. Returns a new reference. */
 json_t *handover_json(const struct table *table, size_t row);
 

@@ -65,6 +65,12 @@ struct view_failback {
     uint64_t left_ns, failures;
 };
 
+/* The last change of leader to this member that nobody had asked for. */
+struct view_failover {
+    uint64_t at_boot_ns; /* 0: none since the sidecar began */
+    char from[LEASE_NAME_MAX + 1];
+};
+
 struct view_floating_ips {
     size_t count;
     struct view_floating_ip {
@@ -102,6 +108,7 @@ struct view_details {
     struct view_watchdog watchdog;
     struct view_reload reload;
     struct view_failback failback;
+    struct view_failover failover;
     struct view_floating_ips floating_ips;
     struct sync_status sync;
     struct sync_member unstored; /* the member with unstored files, as read from the database */

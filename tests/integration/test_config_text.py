@@ -181,7 +181,8 @@ INVALID_TEXTS = {
             "CONF:3: webhooks: colour: there is no such webhook option",
             "CONF:4: webhooks: tries: 0 is not between 1 and 20",
             "CONF:4: webhooks: timeout: 2m is not between 100ms and 1m",
-            'CONF:6: webhooks: events: there is no event "roles": "role", "alarm" (any of them), or one of '
+            'CONF:6: webhooks: events: there is no event "roles": "role", "leader-changed", "alarm" '
+            "(any of them), or one of "
             "acquired, released, lost, stopped, rogue, regression, no-row, unstopped, hold, unhold, double, "
             "starting, started, start-timeout, not-adopted, stalled, stall-ended, stall-timeout",
             "CONF:6: webhooks: events: entry 3 is not a string in quotes",

@@ -76,7 +76,7 @@ def test_printed_text_reads_back_unchanged(write_config):
         "timeout": "10s",
         "tries": 2,
     }
-    assert two["events"] == ["role", "alarm"] and two["tries"] == 5
+    assert two["events"] == ["role", "alarm", "leader-changed"] and two["tries"] == 5
 
 
 def test_included_files_are_named(write_config, tmp_path):

@@ -24,6 +24,7 @@ static unsigned port;
 static char log_path[] = "/tmp/test_webhook.XXXXXX";
 
 static const struct notice notice = {.number = 7,
+                                     .text = "cmon: node1 leads",
                                      .at_ms = UINT64_C(1767225599123),
                                      .epoch = 42,
                                      .what = "role",
@@ -73,10 +74,10 @@ static void test_body_has_all_fields(void **state)
     char *body = webhook_format_body(&w, &notice);
 
     (void)state;
-    assert_string_equal(body,
-                        "{\"version\":1,\"lease\":\"cmon\",\"member\":\"node1\",\"event\":\"role\","
-                        "\"from\":\"promoting\",\"role\":\"leader\",\"reason\":\"free \\\"\\\\\\n\","
-                        "\"epoch\":42,\"alarm\":false,\"number\":7,\"at\":\"2025-12-31T23:59:59.123Z\"}");
+    assert_string_equal(body, "{\"version\":1,\"lease\":\"cmon\",\"member\":\"node1\",\"event\":\"role\","
+                              "\"from\":\"promoting\",\"role\":\"leader\",\"reason\":\"free \\\"\\\\\\n\","
+                              "\"epoch\":42,\"alarm\":false,\"number\":7,\"at\":\"2025-12-31T23:59:59.123Z\","
+                              "\"text\":\"cmon: node1 leads\"}");
     free(body);
     alarm.alarm = true;
     body = webhook_format_body(&w, &alarm);

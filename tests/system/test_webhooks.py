@@ -70,6 +70,7 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
         "reason": "free",
         "epoch": 1,
         "alarm": False,
+        "text": f"{group.lease}: m1 has the role leader: free",
     }
     wait_for("the named one", lambda: [b["event"] for b in bodies(sink, "/ok/named")] == ["acquired"], 5)
     # The secret may change while the sidecar runs. Without a usable one, nothing is sent unsigned.

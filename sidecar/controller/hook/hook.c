@@ -99,6 +99,7 @@ static void hook_environment_fill(struct hook_run *run, const struct hook_spec *
     if (f->event) {
         add_variable(run, "GALERA_LEASE_EVENT", f->event);
         add_variable(run, "GALERA_LEASE_FROM", f->from);
+        add_variable(run, "GALERA_LEASE_TEXT", f->text);
         add_variable(run, "GALERA_LEASE_ALARM", f->alarm ? "1" : "0");
     }
 }

@@ -37,7 +37,7 @@
 #include "util/problem.h"
 
 #define HOOK_PARTS_MAX    32
-#define HOOK_ENV_MAX      32
+#define HOOK_ENV_MAX      40
 #define HOOK_EXIT_STOPPED 3
 
 enum hook_kind {
@@ -70,8 +70,8 @@ struct hook_facts {
     const char *address;                /* promote only: the option of that name */
     const struct hook_scripts *scripts; /* may be NULL */
     uint64_t epoch;
-    const uint8_t *nonce;     /* 16 bytes */
-    const char *event, *from; /* notify: what happened; the role before. NULL otherwise */
+    const uint8_t *nonce;            /* 16 bytes */
+    const char *event, *from, *text; /* notify: what happened; the role before; a sentence. NULL otherwise */
     bool alarm;
 };
 

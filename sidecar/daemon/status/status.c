@@ -18,6 +18,7 @@
 #include "daemon/status/lease_facts.h"
 #include "daemon/status/stall_status.h"
 #include "daemon/status/why_not.h"
+#include "daemon/web/announcements.h"
 #include "daemon/web/http_child.h"
 #include "daemon/web/monitors.h"
 #include "daemon/web/notifications.h"
@@ -136,6 +137,7 @@ static void collect_details(struct status *s, struct view_details *d)
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
     guardian_watchdog_status(s->uses.guardian, &d->watchdog);
     d->reload = *reload_status(s->uses.reload);
+    d->failover = *announcements_last_failover(s->uses.announcements);
     d->failback = failback_status(s->uses.failback);
     floating_ips_status(s->uses.floating_ips, &d->floating_ips);
     d->sync = *sync_child_status(s->uses.sync);

@@ -11,6 +11,7 @@
 struct status {
     struct context *ctx;
     struct {
+        const struct announcements *announcements;
         struct errors *errors;
         struct known_facts *facts;
         const struct failback *failback;

@@ -9,6 +9,7 @@
 
 #include "daemon/controller/hook_setup.h"
 #include "optional/web/notify/webhook.h"
+#include "report/handover.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -82,6 +83,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
     facts.epoch = notice->epoch;
     facts.event = notice->what;
     facts.from = notice->from;
+    facts.text = notice->text;
     facts.alarm = notice->alarm;
     hook.budget_ns = r->budget_ns;
     /* No retry: the hook may have failed after it did its work, and would then alert people twice. */
@@ -185,7 +187,7 @@ static void start_notify_hook(struct notifications *n)
         return;
     r->hook = hook_setup_spec(n->ctx, HOOK_NOTIFY, n->ctx->config->notify, n->ctx->cgroups.notify, 0);
     r->budget_ns = n->ctx->config->notify_budget_ns;
-    r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
+    r->events = CONFIG_DEFAULT_EVENTS;
     add_receiver(n, r,
                  &(struct delivery_queue_config){
                      .deliver = run_hook, .failed = log_lost_notice, .userdata = r, .tries = 1});
@@ -229,27 +231,9 @@ static void queue_notice(const struct notifications *n, struct receiver *r, stru
                     n->ctx->config->name, NAME_OF(r), dropped);
 }
 
-void notifications_queue_note(struct notifications *n, const struct lease_command *c,
-                              const struct statement_event *event)
-{
-    bool role = c->note.note == LEASE_NOTE_ROLE;
-    struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
-
-    snprintf(notice.what, sizeof notice.what, "%s", lease_note_name(c->note.note));
-    snprintf(notice.from, sizeof notice.from, "%s",
-             lease_role_name(role ? c->note.from : n->ctx->lease->role));
-    snprintf(notice.role, sizeof notice.role, "%s",
-             lease_role_name(role ? c->note.role : n->ctx->lease->role));
-    utf8_copy(notice.reason, sizeof notice.reason, event->reason);
-    for (size_t i = 0; i < n->count; i++) {
-        struct receiver *r = n->receivers[i];
-
-        if ((r->events.notes >> c->note.note & 1) || (event->alarm && r->events.alarms))
-            queue_notice(n, r, &notice);
-    }
-}
-
-void notifications_queue_alarm(struct notifications *n, const struct statement_event *event)
+/* @sentence follows the name of the lease. */
+static struct notice make_notice(const struct notifications *n, const struct statement_event *event,
+                                 const char *sentence)
 {
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
 
@@ -257,9 +241,78 @@ void notifications_queue_alarm(struct notifications *n, const struct statement_e
     snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(n->ctx->lease->role));
     snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(n->ctx->lease->role));
     utf8_copy(notice.reason, sizeof notice.reason, event->reason);
+    utf8_copy(notice.text, sizeof notice.text,
+              FORMAT(sizeof notice.text, "%s: %s", n->ctx->config->name, sentence));
+    return notice;
+}
+
+static const char *describe_event(const struct notifications *n, const struct statement_event *event,
+                                  char ret[2 * NOTICE_TEXT_MAX])
+{
+    return format_text(ret, 2 * NOTICE_TEXT_MAX, "%s reports %s%s: %s", n->ctx->config->member,
+                       event->alarm ? "the alarm " : "", event->what, event->reason);
+}
+
+void notifications_queue_note(struct notifications *n, const struct lease_command *c,
+                              const struct statement_event *given)
+{
+    bool role = c->note.note == LEASE_NOTE_ROLE;
+    struct statement_event event = *given;
+    char sentence[2 * NOTICE_TEXT_MAX];
+
+    if (n->count == 0)
+        return;
+    event.what = lease_note_name(c->note.note);
+    struct notice notice =
+        make_notice(n, &event,
+                    role ? format_text(sentence, sizeof sentence, "%s has the role %s: %s",
+                                       n->ctx->config->member, lease_role_name(c->note.role), event.reason)
+                         : describe_event(n, &event, sentence));
+
+    if (role) {
+        snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(c->note.from));
+        snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(c->note.role));
+    }
+    for (size_t i = 0; i < n->count; i++) {
+        struct receiver *r = n->receivers[i];
+
+        if ((r->events.notes >> c->note.note & 1) || (event.alarm && r->events.alarms))
+            queue_notice(n, r, &notice);
+    }
+}
+
+static void queue_for_all(struct notifications *n, struct notice notice)
+{
     for (size_t i = 0; i < n->count; i++)
-        if (n->receivers[i]->events.alarms)
+        if (notice.change.is_given ? n->receivers[i]->events.changes : n->receivers[i]->events.alarms)
             queue_notice(n, n->receivers[i], &notice);
+}
+
+void notifications_queue_alarm(struct notifications *n, const struct statement_event *event)
+{
+    queue_for_all(n, make_notice(n, event, describe_event(n, event, (char[2 * NOTICE_TEXT_MAX]){""})));
+}
+
+void notifications_queue_state(struct notifications *n, const struct statement_event *event)
+{
+    queue_for_all(n, make_notice(n, event, event->reason));
+}
+
+void notifications_queue_change(struct notifications *n, const struct table *handovers, size_t row)
+{
+    struct statement_event event = {.at_ms = clocks_wall_ms(),
+                                    .what = CONFIG_EVENT_CHANGE,
+                                    .reason = table_text(handovers, row, HANDOVER_CAUSE)};
+    char sentence[HANDOVER_TEXT_SIZE];
+
+    table_u64(handovers, row, HANDOVER_EPOCH, &event.epoch);
+    handover_sentence(handovers, row, sentence, sizeof sentence);
+    struct notice notice = make_notice(n, &event, sentence);
+
+    notice.change.is_given = true;
+    notice.change.has_downtime = table_u64(handovers, row, HANDOVER_DOWNTIME_MS, &notice.change.downtime_ms);
+    utf8_copy(notice.change.from, sizeof notice.change.from, table_text(handovers, row, HANDOVER_FROM));
+    queue_for_all(n, notice);
 }
 
 static void drain_and_free(struct receiver *r, uint64_t timeout_ns)
@@ -280,7 +333,8 @@ static bool same_webhook(const struct config_webhook *a, const struct config_web
 {
     return strcmp(a->url, b->url) == 0 && strcmp(a->secret_file, b->secret_file) == 0 &&
            strcmp(a->ca_file, b->ca_file) == 0 && a->events.notes == b->events.notes &&
-           a->events.alarms == b->events.alarms && a->timeout_ns == b->timeout_ns && a->tries == b->tries;
+           a->events.alarms == b->events.alarms && a->events.changes == b->events.changes &&
+           a->timeout_ns == b->timeout_ns && a->tries == b->tries;
 }
 
 /* Takes the receiver for @webhook out of @list. NULL: it has none. */

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
- * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
+ * Sends role changes, alarms and announcements to the notify hook and the webhooks. Each receiver has a
+ * delivery queue with its own thread. The lease never waits for a delivery. Failures are only logged and
+ * counted.
  */
 #include "daemon/context.h"
 #include "report/view.h"
@@ -24,6 +25,18 @@ void notifications_queue_note(struct notifications *notifications, const struct 
 
 /* Sends an alarm that does not come from the core, such as one about synced files, or the end of one. */
 void notifications_queue_alarm(struct notifications *notifications, const struct statement_event *event);
+
+/* The same for a state that begins or ends. The event's reason is the whole sentence. */
+void notifications_queue_state(struct notifications *notifications, const struct statement_event *event);
+
+/* For a row of HANDOVERS_SQL in which this member is the new leader. */
+void notifications_queue_change(struct notifications *notifications, const struct table *handovers,
+                                size_t row);
+
+static inline bool notifications_have_receiver(const struct notifications *notifications)
+{
+    return notifications->count > 0;
+}
 
 /*
  * Applies the reloaded webhooks. An unchanged webhook keeps its queue. A changed or removed one tries each of

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "database/sql/drain.h"
+#include "database/sql/handover_sql.h"
 #include "database/sql/shared_time.h"
 #include "database/sql/statement.h"
 #include "util/macro.h"
@@ -140,6 +141,7 @@ static const struct {
 } stand_ins[] = {
     {DRAIN_TABLE_SQL, "(SELECT NULL AS lease, NULL AS member, NULL AS drained_at, NULL AS drained_by, "
                       "NULL AS reason) "},
+    {HANDOVER_NO_QUORUM_SQL, "NULL"},
     /* Its roles may not read that view. */
     {SHARED_CLOCK_SQL,
      SHARED_TIME_NEWEST_SQL " + INTERVAL (SELECT MIN(seen_s) FROM galera_lease.controllers) SECOND"},

@@ -78,7 +78,8 @@ def history_events(group):
         return []  # this test has its own server, and no earlier test has used the cluster
     rows = node.causal(
         "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s "
-        "AND origin IS NOT NULL AND what <> 'last-seen' ORDER BY origin, number",  # about another member
+        "AND origin IS NOT NULL AND what <> 'last-seen' "  # about another member
+        "AND what NOT LIKE 'quorum-%%' ORDER BY origin, number",  # stored only at the end
         (group.lease,),
     )
     by_run = {}

@@ -175,8 +175,14 @@ static void render_report(struct metrics *m, const struct lease_report *report)
 
 static void render_takeover(struct metrics *m, const struct view *v, const struct view_now *now)
 {
+    const struct view_failover *failover = &v->details.failover;
+
     add_duration_gauge(m, "failover_limit_seconds", lease_timing_failover_ns(&v->timing),
                        "The promised time in which a lost leader is replaced.");
+    add_family(m, "failover_age_seconds", "gauge", "Time since this member took over without a request.");
+    if (failover->at_boot_ns != 0)
+        add_ms_sample(m, "from", failover->from,
+                      sub_u64(now->clocks.boot_ns, failover->at_boot_ns) / NS_PER_MS);
     add_family(m, "takeover_seconds", "gauge", "How soon this member could take over; +Inf: it could not.");
     if (view_is_leader(v, now))
         return;

@@ -24,6 +24,14 @@ char *webhook_format_body(const struct webhook *w, const struct notice *n)
                              BODY_VERSION, "lease", w->lease, "member", w->member, "event", n->what, "from",
                              n->from, "role", n->role, "reason", n->reason, "epoch", (json_int_t)n->epoch,
                              "alarm", n->alarm, "number", (json_int_t)n->number, "at", at);
+
+    json_object_set_new(body, "text", json_string(n->text));
+    if (n->change.is_given)
+        json_object_update_new(
+            body, json_pack("{s:s?, s:s, s:o}", "from_member", n->change.from[0] ? n->change.from : NULL,
+                            "to_member", w->member, "downtime_ms",
+                            n->change.has_downtime ? json_integer((json_int_t)n->change.downtime_ms)
+                                                   : json_null()));
     char *text = body ? json_dumps(body, JSON_COMPACT | JSON_ENSURE_ASCII) : NULL;
 
     json_decref(body);
