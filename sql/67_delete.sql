@@ -20,7 +20,8 @@ BEGIN
             ' holds the lease. First run galera-lease disable on each of its hosts'));
     ELSEIF members IS NOT NULL THEN
         CALL galera_lease.fail(CONCAT('galera_lease.delete_lease: the lease still has members. Run ',
-            'galera-lease disable on each host, and galera-lease forget for each of: ', LEFT(members, 255)));
+            'galera-lease disable on each host, and galera-lease forget --member NAME for each of: ',
+            LEFT(members, 255)));
     END IF;
 END$$
 

@@ -37,7 +37,7 @@ def test_later_lease_of_that_name_repeats_no_epoch(group):
     assert "m1 holds the lease" in delete(member, "--yes").stderr
     member.terminate()
     refused = delete(member, "--yes")
-    assert refused.returncode == 1 and "forget for each of: m1" in refused.stderr
+    assert refused.returncode == 1 and "for each of: m1" in refused.stderr
     assert member.cli("forget", "m1").returncode == 0
     before = tables_with_rows(node, group.lease)
     assert {"event", "request", "file_chunk", "file_head"} <= before
