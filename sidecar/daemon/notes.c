@@ -135,7 +135,6 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
     } else {
         snprintf(buf, size, "%s", lease_reason_name(reason));
     }
-    utf8_sanitise(buf); /* a character may have been cut */
 }
 
 static void log_duplicate(const struct sidecar *sc)
@@ -208,7 +207,7 @@ static void log_note(const struct sidecar *sc, const struct lease_command *c)
 void notes_apply(struct sidecar *sc, const struct lease_command *c)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
-    char reason[ROWS_TEXT_MAX + 1];
+    char reason[ROWS_TEXT_MAX + 1], whole_reason[2 * sizeof reason];
     struct statement_event event = {.at_ms = clocks_wall_ms(),
                                     .epoch = c->note.epoch != 0 ? c->note.epoch : sc->lease.epoch_seen,
                                     .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
@@ -226,7 +225,8 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
     if (c->note.note == LEASE_NOTE_ROGUE)
         escapes_note_alarm(&sc->escapes);
     counters_count_note(&sc->ctx.counters, c->note.note, c->note.role, event.alarm);
-    format_reason(sc, c, reason, sizeof reason);
+    format_reason(sc, c, whole_reason, sizeof whole_reason);
+    utf8_copy_or_mark(reason, sizeof reason, whole_reason);
     if (is_requested(sc, c->note.reason))
         event.request_origin = action_origin_names[requests_current(&sc->requests)->origin];
     if (c->note.note == LEASE_NOTE_RELEASED && sc->lease.config.settings.syncs)

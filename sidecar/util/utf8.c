@@ -15,6 +15,12 @@ const char *utf8_skip_bom(const char *text)
     return strncmp(text, "\xef\xbb\xbf", UTF8_BOM_SIZE) == 0 ? text + UTF8_BOM_SIZE : text;
 }
 
+/* Persian and many emoji need these between two characters. Before ASCII, or at the end, they only hide. */
+static bool is_joiner_in_use(uint32_t c, const unsigned char *next)
+{
+    return (c == 0x200c || c == 0x200d) && next[0] >= 0xd8 && !(next[0] == 0xe2 && (next[1] & 0xfe) == 0x80);
+}
+
 size_t utf8_printable_length(const char *text)
 {
     static const uint32_t min_code_point[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -35,7 +41,8 @@ size_t utf8_printable_length(const char *text)
             return 0;
         c = c << 6 | (at[i] & 0x3f);
     }
-    if (c < min_code_point[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) || is_invisible(c))
+    if (c < min_code_point[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) ||
+        (is_invisible(c) && !is_joiner_in_use(c, at + length)))
         return 0;
     return length;
 }
@@ -79,4 +86,14 @@ void utf8_sanitise(char *text)
             *text = '?';
         text += length > 0 ? length : 1;
     }
+}
+
+void utf8_copy_or_mark(char *dst, size_t size, const char *text)
+{
+    static const char mark[] = "…";
+
+    if (strlen(text) < size || size < sizeof mark)
+        utf8_copy(dst, size, text);
+    else
+        strcpy(dst + utf8_copy(dst, size - strlen(mark), text), mark);
 }

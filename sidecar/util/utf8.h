@@ -17,6 +17,9 @@ size_t utf8_printable_length(const char *text);
 /* How much of @text fits into @max bytes without a cut through a character. */
 size_t utf8_fit_length(const char *text, size_t max);
 
+/* As utf8_copy(), but a text that does not fit ends with "…". */
+void utf8_copy_or_mark(char *dst, size_t size, const char *text);
+
 /* Replaces each byte that is not printable by '?'. */
 void utf8_sanitise(char *text);
 

@@ -63,10 +63,33 @@ static void test_truncation_keeps_characters_whole(void **state)
     assert_int_equal(utf8_fit_length("\x80\x80\x80\x80\x80\x80", 5), 5); /* no UTF-8: anywhere */
 }
 
+static void test_joiners_stay_only_between_characters(void **)
+{
+    char used[] = "\u06cc\u200c\u062e \U0001f469\u200d\U0001f4bb", hiding[] = "a\u200db \u200c\u200c";
+    const size_t length = strlen(used);
+
+    utf8_sanitise(used);
+    assert_true(strlen(used) == length && !strchr(used, '?'));
+    utf8_sanitise(hiding);
+    assert_string_equal(hiding, "a???b ??????");
+}
+
+static void test_cut_is_marked(void **)
+{
+    char copy[8];
+
+    utf8_copy_or_mark(copy, sizeof copy, "1234567");
+    assert_string_equal(copy, "1234567");
+    utf8_copy_or_mark(copy, sizeof copy, "123\u00fc678");
+    assert_string_equal(copy, "123\u2026");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_unprintable_bytes_are_replaced),
-                                       cmocka_unit_test(test_truncation_keeps_characters_whole)};
+                                       cmocka_unit_test(test_truncation_keeps_characters_whole),
+                                       cmocka_unit_test(test_joiners_stay_only_between_characters),
+                                       cmocka_unit_test(test_cut_is_marked)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
