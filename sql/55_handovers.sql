@@ -36,6 +36,7 @@ STRAIGHT_JOIN (SELECT 0 AS n UNION ALL SELECT 1) later;
 -- A history can have very many restarts, so the CASE drops them before any join. A restart is a change only
 -- if it interrupted a new leader's first start. Then a claim is near, and the epoch before it has no start.
 -- The same holds for the restart that takes the place of an adoption (R14.8).
+-- A new sidecar that resumes the lease, but must start the controller again, has left a gap: that has a row.
 CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.handover_facts AS
 SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
@@ -92,6 +93,8 @@ WHERE l.what = 'leading' AND l.epoch > 0
                           WHERE e.lease = l.lease AND e.what = 'leading' AND e.epoch = l.epoch
                           AND e.member = l.member ORDER BY e.at LIMIT 1) END
     AND (l.reason IN ('free', 'expired', 'adopt') OR p.member <> l.member
+         OR l.reason = 'resume' AND (SELECT COUNT(*) FROM galera_lease.events_by_kind e
+             WHERE e.lease = l.lease AND e.what = 'promoting' AND e.epoch = l.epoch) > 0
          OR (SELECT COUNT(*) FROM galera_lease.events_by_kind e WHERE e.lease = l.lease
              AND e.what = 'acquired' AND e.epoch = GREATEST(l.epoch, 1) - 1 AND e.reason = 'adopt') > 0
          AND (SELECT COUNT(*) FROM galera_lease.events_by_kind e WHERE e.lease = l.lease

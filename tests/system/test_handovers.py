@@ -112,6 +112,10 @@ HISTORIES = {
     "crash": (LEADS + "10 a 1 demoting unhealthy; 11 b 2 leading free", "a b unhealthy ~1 recent ~4"),
     "same host": (LEADS + "10 a 1 demoting deadline; 70 a 2 leading expired", "a a deadline 60 complete 0"),
     "restart": (LEADS + "10 a 1 demoting restart; 11 a 2 leading restart", "- a free - - -"),
+    "dead sidecar in a hold": (
+        LEADS + "10 a 1 fenced sidecar-died; 49 a 2 promoting resume; 49 a 2 leading resume",
+        "a a sidecar-died ~39 complete 0",
+    ),
     "resume and adoption": (
         IS_LOST + "30 b 2 leading resume; 40 b 2 leading adopt",
         "a b expired ~10 recent ~13",

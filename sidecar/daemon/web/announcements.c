@@ -34,8 +34,10 @@ static void announce(struct announcements *a, const char *what, bool is_alarm, c
 
 void announcements_apply_note(struct announcements *a, const struct lease_command *c)
 {
+    if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_PROMOTING)
+        a->promoted_epoch = c->note.epoch;
     if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_LEADER && !a->ctx->job &&
-        c->note.reason != LEASE_REASON_RESUME && a->new_epoch == 0) {
+        (c->note.reason != LEASE_REASON_RESUME || c->note.epoch == a->promoted_epoch) && a->new_epoch == 0) {
         a->new_epoch = c->note.epoch;
         a->asked_ns = 0;
     }

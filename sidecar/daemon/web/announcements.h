@@ -16,6 +16,7 @@ struct announcements {
         const struct starts *starts;
     } uses;
 
+    uint64_t promoted_epoch; /* of the last start. A resume may also keep a running controller */
     uint64_t new_epoch; /* this member has begun to lead with it, and has not announced that yet; 0: none */
     uint64_t asked_ns;  /* when its row of the view `handovers` was last asked for */
     struct view_failover failover;
