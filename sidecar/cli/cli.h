@@ -9,7 +9,7 @@
  *   verbs/     verb_NAME.c has verb_NAME(). `start` is with `stop`; requests such as `switchover` share one
  *   setup/     the parts of `enable`, `disable` and `init`
  *   site/      several leases at once
- *   check/, drill/, files/    the parts of these verbs
+ *   check/, drill/, files/, web/    the parts of these verbs
  *   inspect/   what several verbs read, mostly about this host
  *
  * A function check_*() is a part of `check`, and adds findings. Other verbs refuse in verify_*(). "The
@@ -70,6 +70,9 @@ struct cli_options {
     bool start_as_before; /* of disable */
     bool force_stop;      /* of drill */
     bool is_leader;       /* of status */
+
+    const char *listen, *tls_cert, *tls_key; /* of web */
+    bool off, foreground;
 };
 
 static inline bool cli_names_controller(const struct cli_options *o)
@@ -118,6 +121,7 @@ int verb_replay(struct session *session);
 int verb_drain(struct session *session);
 int verb_undrain(struct session *session);
 int verb_delete(struct session *session);
+int verb_web(struct session *session);
 
 /* The same verbs for all leases (site/site.h). */
 int verb_list_site(struct session *session);

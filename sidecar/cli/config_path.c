@@ -1,11 +1,15 @@
 #include "cli/config_path.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/heap.h"
+#include "util/run_dir.h"
 
 void config_path_find_default(char ret[CONFIG_PATH_MAX])
 {
@@ -22,6 +26,22 @@ static int find_configs(glob_t *ret)
     int r = glob(ADVICE_CONFIG_DIR "*.conf", GLOB_ERR, NULL, ret);
 
     return r == GLOB_ABORTED && errno == ENOENT ? GLOB_NOMATCH : r;
+}
+
+/* A configuration names programs. So a link of another user does not count, except of root. */
+void config_path_follow_sidecar(char path[CONFIG_PATH_MAX])
+{
+    char name[CONFIG_PATH_MAX], found[CONFIG_PATH_MAX] = "";
+    struct stat st;
+
+    if (!advice_lease_of_config(path, name, sizeof name) || access(path, F_OK) == 0 || errno != ENOENT)
+        return;
+    _cleanup_(closep) int fd =
+        open(FORMAT(PATH_MAX, CONFIG_RUN_DIRS "%s/" RUN_CONFIG_LINK, name), O_PATH | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd >= 0 && fstat(fd, &st) == 0 && (st.st_uid == 0 || st.st_uid == geteuid()) &&
+        readlinkat(fd, "", found, sizeof found - 1) > 0 && access(found, F_OK) == 0)
+        strcpy(path, found);
 }
 
 bool config_path_has_several(void)

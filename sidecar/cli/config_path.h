@@ -11,6 +11,9 @@ void config_path_find_default(char ret[CONFIG_PATH_MAX]);
 /* Says why there is no default configuration, and what to do. @verb may be NULL. */
 void config_path_print_missing(const char *verb, bool takes_all);
 
+/* If --lease names no file, replaces @path by that of this host's sidecar of that lease, if there is one. */
+void config_path_follow_sidecar(char path[CONFIG_PATH_MAX]);
+
 /* Has /etc/galera-lease more than one configuration? */
 bool config_path_has_several(void);
 

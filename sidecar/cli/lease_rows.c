@@ -7,6 +7,7 @@
 #include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "database/blocking/report_read.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
@@ -139,4 +140,43 @@ int lease_rows_make_report(struct session *s, const struct lease_rows *rows, str
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);
     return CLI_OK;
+}
+
+static void drop_ended_commands(struct member_rows *members)
+{
+    size_t count = 0;
+
+    for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
+        if (!rows_member_runs_command(m) || !rows_member_has_role(m, "ended"))
+            memmove(&members->list[count++], m, sizeof *m);
+    members->count = count;
+}
+
+int lease_rows_show(struct session *s, lease_rows_show_fn show, void *context)
+{
+    static struct lease_rows_report report;
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
+    _cleanup_(table_freep) struct table *alarms = NULL;
+    const char *lease = s->config->name;
+    int r = lease_rows_read(s, &rows);
+
+    if (r != CLI_OK)
+        return r;
+    drop_ended_commands(&rows.members);
+    blocking_require_objects(s->db, true);
+    alarms = blocking_query_lease(s->db, lease, OPEN_ALARMS_SQL, lease, LISTING_ALARMS_MAX + 1);
+    blocking_require_objects(s->db, false);
+    r = session_require_reads(s, "cannot read the alarms") ?: lease_rows_make_report(s, &rows, &report);
+    if (r != CLI_OK)
+        return r;
+
+    struct listing listing = lease_rows_listing(&rows, s->config);
+    bool leader_unknown = listing_leader_unknown(&listing);
+    bool is_well = listing_has_leader(&listing) || report_has(&report.report, REPORT_COMMANDS);
+    int code = is_well ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
+
+    listing.facts = &report.facts;
+    listing.report = &report.report;
+    listing.alarms = alarms;
+    return show(&listing, code, context) ? code : CLI_FAILED;
 }

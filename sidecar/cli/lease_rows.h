@@ -31,3 +31,8 @@ struct lease_rows_report {
 /* Reads the other facts. Returns as lease_rows_read() does. The connection may be unusable afterwards. */
 int lease_rows_make_report(struct session *session, const struct lease_rows *rows,
                            struct lease_rows_report *ret);
+
+/* Reads all that `list` shows, and passes it to @show with that verb's exit @code. False from it: a failure.
+ */
+typedef bool (*lease_rows_show_fn)(const struct listing *listing, int code, void *context);
+int lease_rows_show(struct session *session, lease_rows_show_fn show, void *context);

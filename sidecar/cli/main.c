@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/web/front.h"
 #include "daemon/files/sync_messages.h"
 #include "daemon/web/http_protocol.h"
 #include "database/link/worker.h"
@@ -13,6 +14,10 @@ int main(int argc, char *argv[])
 {
     if (argc == 1 && strcmp(argv[0], HTTP_PROGRAM) == 0)
         http_main();
+    if (argc == 1 && strcmp(argv[0], HTTP_RELAY_PROGRAM) == 0)
+        http_relay_main();
+    if (argc == 1 && strcmp(argv[0], FRONT_PROGRAM) == 0)
+        front_main();
     if (argc == 1 && strcmp(argv[0], SYNC_PROGRAM) == 0)
         sync_main();
     /* This variable overrides our TLS settings: the connector would accept any database server. */

@@ -18,7 +18,8 @@ libcli = static_library('cli',
   'verbs/verb_drill.c', 'verbs/verb_enable.c', 'verbs/verb_files.c', 'verbs/verb_forget.c',
   'verbs/verb_history.c', 'verbs/verb_init.c', 'verbs/verb_list.c', 'verbs/verb_replay.c',
   'verbs/verb_request.c', 'verbs/verb_run.c', 'verbs/verb_selftest.c', 'verbs/verb_status.c',
-  'verbs/verb_stop.c', 'verbs/verb_delete.c', 'verbs/verb_drain.c',
+  'verbs/verb_stop.c', 'verbs/verb_delete.c', 'verbs/verb_drain.c', 'verbs/verb_web.c',
+  'web/front.c', 'web/merged_metrics.c', 'web/reader.c', 'web/routes.c', 'web/supervisor.c',
   include_directories: inc_sidecar, dependencies: cli_deps,
   c_args: '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir))
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar, dependencies: cli_deps)

@@ -13,7 +13,6 @@
 #include "cli/sandbox.h"
 #include "controller/systemd/unit_info.h"
 #include "controller/systemd/unit_name.h"
-#include "lease/state/state.h"
 #include "util/format.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -160,11 +159,10 @@ int service_write_file(const char *path, const char *text, unsigned mode)
 
 bool service_has_left(const struct config *c)
 {
-    struct lease_saved_state saved;
-
     if (c->command_user[0])
         return fsio_exists(FORMAT(PATH_MAX, SERVICE_LEFT_MARK, c->name));
     const struct service service = service_read(c);
 
-    return !service.enabled && !service.running && state_load(c->state_dir, &saved) != STATE_ABSENT;
+    /* Each sidecar leaves that file. One that has only followed may have saved no state. */
+    return !service.enabled && !service.running && fsio_exists(FSIO_PATH(c->state_dir, "lock"));
 }

@@ -3,7 +3,8 @@
 #include "cli/session.h"
 #include "config/config.h"
 
-#define SERVICE_CONFIG_DIR ADVICE_CONFIG_DIR
+#define SERVICE_CONFIG_DIR   ADVICE_CONFIG_DIR
+#define SERVICE_WEB_SETTINGS SERVICE_CONFIG_DIR "web.env" /* of galera-lease web */
 
 struct service {
     char name[CONFIG_PATH_MAX];

@@ -41,6 +41,8 @@ static const struct cli_verb verbs[] = {
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS ADMIN_FLAGS "start-as-before yes dry-run json", 10, verb_disable,
      "undo enable: the controller moves to another member", .example = "--dry-run"},
+    {"web", "listen tls-cert tls-key off foreground dry-run json", 10, verb_web,
+     "serve the pages and metrics of all leases on one port", .example = "--listen 0.0.0.0:8008"},
     {"delete", QUERY_FLAGS LOGIN_FLAGS "yes", 60, verb_delete,
      "delete a lease without members from the database", .example = "--lease app"},
     {"init", QUERY_FLAGS INIT_FLAGS "restored confine print-sql dialect lease-table", 60, verb_init,
@@ -269,6 +271,8 @@ static void choose_config(const struct cli_verb *v, struct cli_options *o)
         config_path_find_default(o->config_path);
     if (o->config_path[0])
         advice_set_config(o->config_path);
+    if (v->run != verb_enable && v->run != verb_run && !cli_names_login(o))
+        config_path_follow_sidecar(o->config_path);
 }
 
 static int run_verb(const struct cli_verb *v, const struct cli_options *o)

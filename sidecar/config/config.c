@@ -7,6 +7,7 @@
 #include "config/reader.h"
 #include "controller/systemd/unit_name.h"
 #include "database/blocking/blocking.h"
+#include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -71,7 +72,7 @@ static void set_default_directories(struct config *c)
     if (c->state_dir[0] == '\0')
         snprintf(c->state_dir, sizeof c->state_dir, "/var/lib/galera-lease/%s", c->name);
     if (c->run_dir[0] == '\0')
-        snprintf(c->run_dir, sizeof c->run_dir, "/run/galera-lease/%s", c->name);
+        snprintf(c->run_dir, sizeof c->run_dir, CONFIG_RUN_DIRS "%s", c->name);
 }
 
 /* Parses the text with libconfig; false on error. */
@@ -326,6 +327,20 @@ void config_get_connection(const struct config *c, const char *only_endpoint, st
     ret->local_socket = endpoint_first_socket(ret->endpoints, ret->endpoint_count);
     if (only_endpoint)
         ret->endpoint_count = endpoint_parse(only_endpoint, &ret->endpoints[0]) == ENDPOINT_OK;
+}
+
+bool config_has_default_run_dir(const struct config *c)
+{
+    return starts_with(c->run_dir, CONFIG_RUN_DIRS) &&
+           strcmp(c->run_dir + strlen(CONFIG_RUN_DIRS), c->name) == 0;
+}
+
+void config_set_sidecar_advice(const struct config *c)
+{
+    if (config_has_default_run_dir(c))
+        advice_set_lease(c->name);
+    else
+        advice_set_config(c->file);
 }
 
 void config_follow(const struct config *c, struct blocking *db)

@@ -26,6 +26,7 @@
 #define CONFIG_UNITS_MAX     64
 #define CONFIG_UNITS_SIZE    4096
 #define CONFIG_OPTIONS_MAX   96
+#define CONFIG_RUN_DIRS      "/run/galera-lease/" /* with the lease's name: the default run_dir */
 
 /* Where an option's value was read. */
 struct config_origin {
@@ -252,6 +253,13 @@ bool config_lacks_proof_account(const struct config *config);
 struct blocking_config;
 void config_get_connection(const struct config *config, const char *only_endpoint,
                            struct blocking_config *ret);
+
+/*
+ * For a sidecar and its children, whose advice people also follow on other hosts. With the default run_dir,
+ * --lease finds each host's own file through RUN_CONFIG_LINK.
+ */
+bool config_has_default_run_dir(const struct config *config);
+void config_set_sidecar_advice(const struct config *config);
 
 /* blocking_follow() for this lease. */
 struct blocking;

@@ -18,21 +18,22 @@
 #define EXIT_NO_EXEC 127
 #define EXIT_WAIT_MS 200
 #define FIRST_FD     3
-#define FD_END       (FIRST_FD + CHILD_PROCESS_FDS + 1)
+#define FD_END       (FIRST_FD + CHILD_PROCESS_FDS + 2)
 
 /* Runs in the child. Use only system calls: another thread may have held any lock during the fork. */
 [[noreturn]] static void exec_self(const char *name, const int *given, char *const envp[])
 {
+    const int end = given[FD_END - FIRST_FD - 1] == 0 ? FD_END - 1 : FD_END;
     int fds[FD_END];
 
     fds[0] = fds[1] = fds[2] = open("/dev/null", O_RDWR);
     /* First move all fds above the target numbers, so that dup2() overwrites none of them. */
-    for (int i = 0; i < FD_END; i++)
+    for (int i = 0; i < end; i++)
         fds[i] = fcntl(i < FIRST_FD ? fds[i] : given[i - FIRST_FD], F_DUPFD, FD_END);
-    for (int i = 0; i < FD_END; i++)
+    for (int i = 0; i < end; i++)
         if (dup2(fds[i], i) < 0)
             _exit(EXIT_NO_EXEC);
-    if (close_range(FD_END, ~0U, 0) == 0)
+    if (close_range((unsigned)end, ~0U, 0) == 0)
         execve("/proc/self/exe", (char *const[]){(char *)name, NULL}, envp);
     _exit(EXIT_NO_EXEC);
 }
@@ -83,7 +84,8 @@ int child_process_start(struct child_process *c, struct loop *loop, const struct
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
-    pid_t pid = spawn_self(program->name, (const int[]){program->fds[0], program->fds[1], ends[1]});
+    pid_t pid =
+        spawn_self(program->name, (const int[]){program->fds[0], program->fds[1], ends[1], program->last_fd});
 
     close(ends[1]);
     if (pid < 0) {

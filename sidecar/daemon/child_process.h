@@ -21,6 +21,7 @@ struct child_process {
 struct child_program {
     const char *name;
     int fds[CHILD_PROCESS_FDS];
+    int last_fd;         /* one more, after the socket; 0: none */
     loop_fn on_readable; /* called when the socket is readable */
     loop_fn on_end;      /* must call child_process_reap() */
     void *userdata;

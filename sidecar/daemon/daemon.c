@@ -305,6 +305,8 @@ int daemon_run(struct config *c, const char *trace, struct once_job *job)
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     init_log(c);
+    if (!job)
+        config_set_sidecar_advice(c);
     priority_raise(); /* before there are other threads */
     priority_oom_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */

@@ -16,7 +16,9 @@
 #include "controller/proc/pidref.h"
 #include "daemon/exit_codes.h"
 #include "lease/state/state.h"
+#include "util/advice.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/service.h"
@@ -165,6 +167,18 @@ static int claim_run_dir(const struct config *c)
     return 0;
 }
 
+/* If this fails, only the advised --lease needs a --config in its place. */
+static void link_config(const struct config *c)
+{
+    const char *link = FSIO_PATH(c->run_dir, RUN_CONFIG_LINK);
+    char path[PATH_MAX];
+
+    unlink(link);
+    if (strcmp(c->file, FORMAT(PATH_MAX, ADVICE_CONFIG_DIR "%s.conf", c->name)) != 0 &&
+        realpath(c->file, path) && symlink(path, link) < 0)
+        log_debug("lock", "Cannot link the configuration", NULL, "lease=%s path=%s", c->name, link);
+}
+
 int directories_acquire(const struct config *c, int *ret_lock_fd, uint64_t *ret_old_guardian)
 {
     int r = fsio_mkdir_p(c->state_dir, 0700);
@@ -184,5 +198,8 @@ int directories_acquire(const struct config *c, int *ret_lock_fd, uint64_t *ret_
                   "lease=%s folder=%s", c->name, c->state_dir);
         return EXIT_RUN_FAILED;
     }
-    return claim_run_dir(c);
+    r = claim_run_dir(c);
+    if (r == 0 && config_has_default_run_dir(c))
+        link_config(c);
+    return r;
 }

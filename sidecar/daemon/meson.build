@@ -31,7 +31,7 @@ libdaemon = static_library('daemon',
   'status/extra_hooks.c', 'status/fitness.c', 'status/lease_facts.c', 'status/own_address.c',
   'status/quick_status.c', 'status/rehearsals.c', 'status/stall_status.c', 'status/status.c',
   'status/warnings.c', 'status/why_not.c', 'web/announcements.c', 'web/http_child.c',
-  'web/http_main.c', 'web/monitors.c', 'web/notifications.c',
+  'web/http_main.c', 'web/monitors.c', 'web/notifications.c', 'web/relay_protocol.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
 daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar,

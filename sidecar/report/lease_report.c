@@ -333,11 +333,17 @@ static void add_alarm_findings(const struct lease_facts *f, struct lease_report 
 static void add_hold_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_hold *hold = &f->summary->hold;
+    const struct rows_member *holder = f->members_unknown ? NULL : facts_find_holder(f);
 
     if (hold->until[0])
-        report_add(report, REPORT_HOLD, NULL,
-                   advise("there is no failover during a hold. To end it early: {unhold}"),
-                   "held until %s (UTC)%s%s", hold->until, hold->reason[0] ? ", " : "", hold->reason);
+        report_add(
+            report, REPORT_HOLD, NULL,
+            holder && member_status_state_char(&f->context, holder) == '-'
+                ? advise("there is no failover during a hold, and only its holder can end it. Start that "
+                         "sidecar. Or make sure that its controller is stopped, and run {release "
+                         "--i-stopped-it} --reason TEXT")
+                : advise("there is no failover during a hold. To end it early: {unhold}"),
+            "held until %s (UTC)%s%s", hold->until, hold->reason[0] ? ", " : "", hold->reason);
 }
 
 void lease_report_make(const struct lease_facts *f, struct lease_report *ret)

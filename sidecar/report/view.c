@@ -49,7 +49,7 @@ const char *view_unhealthy_reason(const struct view *v, const struct view_now *n
 
 bool view_holder_is_silent(const struct view *v, const struct view_now *now)
 {
-    return sub_u64(now->clocks.slow_ns, v->holder_seen_slow_ns) >= max_silence_ns(v, v->row_ttl_ns);
+    return sub_u64(now->clocks.slow_ns, v->holder_seen_slow_ns) >= max_silence_ns(v, v->timing.ttl_ns);
 }
 
 bool view_other_member_leads(const struct view *v, const struct view_now *now)

@@ -142,7 +142,6 @@ struct view {
 
     /* the lease row as last read, and where its holder is, as the member table says */
     struct lease_row row;
-    uint64_t row_ttl_ns;
     uint64_t holder_seen_slow_ns;       /* the holder's last sign of life */
     bool row_known;                     /* it was read */
     bool holder_leads;                  /* the holder reports the role leader */
@@ -176,6 +175,7 @@ struct view_now {
     bool old_build;                          /* the program was replaced since it was started */
     int64_t wall_s;                          /* for display */
     uint64_t requests, connections, dropped; /* of the server itself */
+    const char *page_url; /* of another member's page, with "{address}". NULL: it is at its own port */
 };
 
 bool view_is_leader(const struct view *view, const struct view_now *now);
@@ -191,7 +191,8 @@ struct view_fault {
 const struct view_fault *view_fault(const struct view *view, const struct view_now *now);
 const char *view_unhealthy_reason(const struct view *view, const struct view_now *now);
 
-/* The lease row is unchanged for so long that the holder's controller is about to be stopped. */
+/* The lease row is unchanged for so long that, but for a hold, the holder's controller is about to be
+ * stopped. */
 bool view_holder_is_silent(const struct view *view, const struct view_now *now);
 
 /* As far as this host can know, another member leads. */

@@ -10,6 +10,8 @@
 #define RUN_OWNER        "owner"        /* which sidecar uses this directory (daemon/directories.h) */
 #define RUN_INCARNATION  "incarnation"  /* the id of the sidecar's last run */
 #define RUN_OPTIONS      "options"      /* config/running.h */
+#define RUN_CONFIG_LINK  "config"       /* to its configuration, if --lease would not find that */
+#define RUN_WEB_SOCKET   "web"          /* daemon/web/relay_protocol.h */
 #define RUN_ADOPT        "adopt"        /* lease/state/adoption.h */
 #define RUN_PROMOTING    "promoting"    /* exists while a promote hook runs */
 #define RUN_ASSERT_TRACE "assert.trace" /* the last steps before a failed assertion */

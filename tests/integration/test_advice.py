@@ -22,7 +22,17 @@ BRACED = re.compile(rf"{{((?:{'|'.join(VERBS)})(?: [^{{}},;\n]*)?)}}")
 SAMPLES = {"PATH": "/srv/a", "ADDRESS": "192.0.2.1", "--floating-ip": "192.0.2.1/24", "TIME": "30s"}
 # The help, new leases, the steps of a plan, and texts in drop-ins that must stay as released.
 WITHOUT_LEASE = "verbs.c enable_options.c hook_lint.c setup.c plan.c drop_in.c unit_main.c".split()
-CHANGE_THE_HOST = "enable", "disable", "run", "replay"
+# These concern a host, or all of its leases.
+VERBS_OF_HOST = "drain", "undrain", "web", "replay"
+FOR_ALL = {
+    "verb_check.c": "check",
+    "verb_history.c": "history",
+    "verb_drain.c": "list",
+    "overview.js": "check",
+}
+# Alerts that name no lease.
+ABOUT_A_HOST = "It has each cause", "on another host. Check", "It names those leases", "It says since when"
+CHANGE_THE_HOST = "enable", "disable", "delete", "web", "run", "replay"
 NEED_MORE = {"--watch", "--all", "--account-host"}  # a terminal, /etc/galera-lease or a password
 
 
@@ -114,7 +124,8 @@ def test_advised_commands_name_their_lease():
     assert [
         each
         for each in advice(*SOURCES)
-        if each[0] not in WITHOUT_LEASE and each[1] != "replay" and not names_it.match(each[2])
+        if each[0] not in WITHOUT_LEASE and each[1] not in VERBS_OF_HOST and not names_it.match(each[2])
+        if FOR_ALL.get(each[0]) != each[1] and not any(text in each[2] for text in ABOUT_A_HOST)
         if each[:2] != ("enable_selftest.c", "selftest")  # a step of the plan
     ] == []
 

@@ -27,6 +27,10 @@ VERBS = {  # verb: its required arguments, except --config
     "alarm ack": REASON,
     "release": ("--i-stopped-it", *REASON),
     "forget": ("--member", "node3"),
+    "drain": ("--member", "node3", *REASON),
+    "undrain": ("--member", "node3"),
+    "delete": ("--yes",),
+    "web": None,
     "replay": None,
     "version": None,
 }
@@ -105,7 +109,7 @@ def test_verb_rejects_bad_arguments(directory, verb):
         }
         if verb == "enable":
             assert "galera-lease enable --unit NAME.service" in run(*args, *VERBS[verb])[2]
-        elif verb not in ("hold", "alarm ack", "release", "status"):
+        elif verb not in ("hold", "alarm ack", "release", "status", "delete"):
             without_config = run_unframed(*args, *VERBS[verb])
             assert without_config[:2] == (2, "") and "no lease is set up" in without_config[2]
         missing_config = run_unframed(*args, "--config", str(directory / "none"), *VERBS[verb])
@@ -123,7 +127,7 @@ def test_verb_rejects_bad_arguments(directory, verb):
 
 
 @pytest.mark.parametrize(
-    "verb", [v for v in VERBS if v not in ("run", "replay", "version", "enable", "disable")]
+    "verb", [v for v in VERBS if v not in ("run", "replay", "version", "enable", "disable", "web")]
 )
 @pytest.mark.parametrize(
     "time", ["", "0s", "-1s", "1.5s", "61m", "2h", "10x", " 1s", "99999999999999999999s"]

@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/optional/web/http/dashboard.js").read_text()
+PAGES = pathlib.Path(__file__).resolve().parents[2] / "sidecar/optional/web/http"
+SCRIPT = (PAGES / "page.js").read_text() + (PAGES / "dashboard.js").read_text()
 LEADER_STATUS = {
     "state": "leads",
     "holder": "m1",
@@ -26,7 +27,7 @@ def node_is_current():
 
 
 def call(function, argument):
-    definitions = SCRIPT.rsplit("refresh();", 1)[0]
+    definitions = SCRIPT.rsplit("poll(show", 1)[0]
     program = f"{definitions}console.log(JSON.stringify({function}({json.dumps(argument)})));"
     return json.loads(subprocess.check_output(["node"], input=program, text=True))
 
@@ -39,7 +40,7 @@ def call(function, argument):
     ],
 )
 def test_verdict_names_the_epoch(since, expected):
-    assert "".join(filter(None, call("verdict", LEADER_STATUS | {"since": since})[2])) == expected
+    assert "".join(filter(None, call("explainVerdict", LEADER_STATUS | {"since": since}))) == expected
 
 
 @pytest.mark.parametrize(
@@ -88,7 +89,7 @@ def test_banner_is_green_only_without_warnings():
 @pytest.mark.parametrize("can_take_over", [False, True])
 def test_takeover_is_announced_only_with_a_standby(state, can_take_over):
     members = [{"name": "m2", "state": "f", "can_take_over": can_take_over}]
-    detail = "".join(call("verdict", LEADER_STATUS | {"state": state, "members": members})[2])
+    detail = "".join(call("explainVerdict", LEADER_STATUS | {"state": state, "members": members}))
     assert ("another member may" in detail.lower()) == can_take_over
 
 

@@ -26,6 +26,11 @@ def test_drained_host_leads_nothing_until_undrain(leases):
     assert "no lease has a member m9" in one.cli("drain", "m9", *REASON, code=3).stderr
     assert "m1 is drained in 2 lease(s)" in three.cli("drain", "m1", *REASON).stdout  # it has no file of b
     assert "m1" not in (a.wait_leader().name, b.wait_leader().name)
+    two.node.query(  # as in a lease with its own account, which the host has joined later
+        "UPDATE galera_lease.drain SET drained_by = 'b', drained_at = drained_at + INTERVAL 1 HOUR "
+        "WHERE lease = %s",
+        b.lease,
+    )
     leases.wait_standbys({a.lease: 1, b.lease: 0})
     text = two.cli("list").stdout
     assert len(re.findall(r"m1: drained since .* by .*: new kernel\n      leases: all 2\n", text)) == 1, text
@@ -66,7 +71,8 @@ def test_database_refuses_the_claim_of_a_drained_member(two_member_group):
     )
     with pytest.raises(pymysql.MySQLError, match="which is drained"):
         leader.node.query(
-            "CALL galera_lease.write_lease(%s, %s, %s, %s, 9, 'n', %s, 6000, 'held', '', FALSE, 0, 0, '', TRUE)",
+            "CALL galera_lease.write_lease"
+            "(%s, %s, %s, %s, 9, 'n', %s, 6000, 'held', '', FALSE, 0, 0, '', TRUE)",
             (group.lease, *version, other.name),
         )
 

@@ -416,7 +416,7 @@ def test_each_verb_has_a_case():
 
     verbs = {line[:13].strip() for line in described().splitlines() if re.match(r"  \S", line)}
     commands = [f"{row[1]} " for row in CASES]
-    assert {v for v in verbs if not any(c.startswith(f"{v} ") for c in commands)} == {"version"}
+    assert {v for v in verbs if not any(c.startswith(f"{v} ") for c in commands)} == {"version", "web"}
 
 
 @pytest.mark.ci

@@ -162,7 +162,7 @@ def test_colleague_needs_only_a_login(three, tmp_path):
 
 
 def test_faulty_lease_hides_no_other(three):
-    host, (a, b, c) = three.hosts[0], three.groups
+    host, (a, _, c) = three.hosts[0], three.groups
     (host.etc / "broken.conf").write_text("name =\n")
     (host.etc / "absent.conf").write_text(a.members[0].config.read_text().replace(a.lease, "absent"))
     done = host.cli("list", code=3)

@@ -83,7 +83,6 @@ static int setup(void **state)
     view.guardian_up = view.row_known = view.holder_leads = true;
     view.db_answered_fast_ns = 1000 * S;
     view.holder_seen_slow_ns = 1000 * S;
-    view.row_ttl_ns = 20 * S;
     view.row = (struct lease_row){
         .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "m1"};
     strcpy(view.leader_address, "10.0.0.1");

@@ -25,13 +25,9 @@ static void read_renewal_and_hold(struct blocking *db, const char *lease, struct
 
 static void read_block(struct blocking *db, const char *lease, struct lease_summary *s)
 {
-    enum { STOPPED_AT, STOPPED_BY, STOP_REASON, RETIRED_AT };
     _cleanup_(table_freep) struct table *t = blocking_query_lease(db, lease, STOP_SQL, lease);
 
-    utf8_copy(s->stopped_at, sizeof s->stopped_at, table_text(t, 0, STOPPED_AT));
-    utf8_copy(s->stopped_by, sizeof s->stopped_by, table_text(t, 0, STOPPED_BY));
-    utf8_copy(s->stop_reason, sizeof s->stop_reason, table_text(t, 0, STOP_REASON));
-    utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
+    lease_summary_decode_stop(t, s);
 }
 
 static void read_drains(struct blocking *db, const char *lease, struct lease_summary *s)

@@ -9,14 +9,15 @@
 #include "cli/terminal.h"
 #include "config/options.h"
 #include "database/link/worker.h"
+#include "util/fsio.h"
 #include "util/heap.h"
 #include "util/macro.h"
 
 #define AT_ONCE_MAX 8 /* each child has a connection, and a busy host must go on renewing */
 
 struct lease_child {
-    struct site_lease *lease;
-    pid_t pid; /* 0: it was not started */
+    struct site_lease *lease; /* NULL: the verb concerns the host */
+    pid_t pid;                /* 0: it was not started */
     int out_fd, error_fd, code;
     bool is_printed;
 };
@@ -36,10 +37,10 @@ static struct children children_of(const struct site *site)
     struct children all = {};
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit codes are lost */
-    SITE_FOREACH(lease, site)
-    if (!lease->is_skipped)
-        *HEAP_ADD(all.list, all.count) =
-            (struct lease_child){.lease = lease, .out_fd = -1, .error_fd = -1, .code = CLI_SKIPPED};
+    SITE_FOREACH (lease, site)
+        if (!lease->is_skipped)
+            *HEAP_ADD(all.list, all.count) =
+                (struct lease_child){.lease = lease, .out_fd = -1, .error_fd = -1, .code = CLI_SKIPPED};
     return all;
 }
 
@@ -51,8 +52,8 @@ static void close_output(struct lease_child *c)
 
 static void children_deinit(struct children *all)
 {
-    CHILDREN_FOREACH(c, all)
-    close_output(c);
+    CHILDREN_FOREACH (c, all)
+        close_output(c);
     free(all->list);
 }
 
@@ -68,7 +69,7 @@ static void start(struct lease_child *c, int (*verb)(struct session *), const st
     fflush(NULL);
     c->pid = c->out_fd < 0 || c->error_fd < 0 ? -1 : fork();
     if (c->pid < 0)
-        output_error("the lease %s is left out: %m", c->lease->name);
+        output_error("%s is left out: %m", c->lease ? c->lease->name : o.verb);
     if (c->pid != 0)
         return;
     if (!is_direct) {
@@ -76,10 +77,10 @@ static void start(struct lease_child *c, int (*verb)(struct session *), const st
         dup2(c->error_fd, STDERR_FILENO);
     }
     o.all = true;
-    strcpy(o.config_path, c->lease->path);
+    strcpy(o.config_path, c->lease ? c->lease->path : "");
     site_speak_of(c->lease);
     output_set_lease(NULL); /* the parent names it */
-    int code = session_run_with(verb, &o, c->lease->path[0] ? NULL : &c->lease->config);
+    int code = session_run_with(verb, &o, c->lease && !c->lease->path[0] ? &c->lease->config : NULL);
 
     worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
     fflush(NULL);
@@ -135,12 +136,12 @@ static void print_output(struct children *all, struct lease_child *first)
 {
     _cleanup_(freep) char *names = NULL;
 
-    CHILDREN_FOREACH(c, all)
-    if (c == first || (c->code == first->code && have_same_text(c->out_fd, first->out_fd) &&
-                       have_same_text(c->error_fd, first->error_fd))) {
-        heap_append_item(&names, c->lease->name);
-        c->is_printed = true;
-    }
+    CHILDREN_FOREACH (c, all)
+        if (c == first || (c->code == first->code && have_same_text(c->out_fd, first->out_fd) &&
+                           have_same_text(c->error_fd, first->error_fd))) {
+            heap_append_item(&names, c->lease->name);
+            c->is_printed = true;
+        }
     printf("Lease%s: %s\n", strchr(names, ',') ? "s" : "", names);
     terminal_copy(first->out_fd, STDOUT_FILENO);
     terminal_copy(first->error_fd, STDERR_FILENO);
@@ -158,8 +159,7 @@ static size_t print_left(const struct children *after, const char *host)
 {
     size_t left = 0;
 
-    CHILDREN_FOREACH(c, after)
-    {
+    CHILDREN_FOREACH (c, after) {
         terminal_copy(c->error_fd, STDERR_FILENO);
         if (c->code == CLI_OK)
             output_error("left: %s still leads %s", host, c->lease->name);
@@ -191,8 +191,8 @@ int each_lease_move(const struct site *site, json_t **ret_results)
 {
     const struct cli_options *o = site->session->options;
 
-    SITE_FOREACH(lease, site)
-    lease->is_skipped |= lease->group && config_driver(&lease->config)->starts_once;
+    SITE_FOREACH (lease, site)
+        lease->is_skipped |= lease->group && config_driver(&lease->config)->starts_once;
     _cleanup_(children_deinit) struct children before = children_of(site);
     _cleanup_(children_deinit) struct children moves = children_of(site);
     _cleanup_(children_deinit) struct children after = children_of(site);
@@ -256,8 +256,7 @@ static int choose_leases(const struct cli_verb *v, struct site *site)
     const struct cli_options *o = site->session->options;
     int r = v->run == verb_forget ? site_add_leases_of(site, o->member) : CLI_OK;
 
-    SITE_FOREACH(lease, site)
-    {
+    SITE_FOREACH (lease, site) {
         if (!lease->group) /* its child prints the errors */
             continue;
         lease->is_skipped = v->run == verb_forget ? !lease->lists_member
@@ -278,8 +277,7 @@ static int print_results(const struct cli_verb *v, const struct cli_options *o, 
     size_t done = 0;
     int code = CLI_OK;
 
-    CHILDREN_FOREACH(c, all)
-    {
+    CHILDREN_FOREACH (c, all) {
         if (o->json) {
             json_array_append_new(results, result_json(c));
             terminal_copy(c->error_fd, STDERR_FILENO);
@@ -302,6 +300,22 @@ static int print_results(const struct cli_verb *v, const struct cli_options *o, 
     return o->json ? output_json(stdout, json_incref(results)) ?: code : code;
 }
 
+/* A new host gets the settings of `web` with the configurations. The JSON has only the leases. */
+static int enable_web(const struct cli_options *given)
+{
+    const struct cli_options o = {.verb = "web", .dry_run = given->dry_run, .given = given->given};
+
+    if (!fsio_exists(SERVICE_WEB_SETTINGS))
+        return CLI_OK;
+    _cleanup_(children_deinit) struct children one = {heap_new(1, sizeof *one.list), 1};
+
+    *one.list = (struct lease_child){.out_fd = -1, .error_fd = -1};
+    start(one.list, verb_web, &o, !given->json);
+    await(one.list);
+    terminal_copy(one.list->error_fd, STDERR_FILENO);
+    return one.list->code;
+}
+
 static int run_for_each(const struct cli_verb *v, struct site *site)
 {
     const struct cli_options *o = site->session->options;
@@ -315,12 +329,12 @@ static int run_for_each(const struct cli_verb *v, struct site *site)
         run_at_once(&all, v->run, o);
         return print_results(v, o, &all);
     }
-    CHILDREN_FOREACH(c, &all)
-    {
+    CHILDREN_FOREACH (c, &all) {
         run_alone(c, v->run, o);
         c->is_printed = true;
     }
-    return print_results(v, o, &all);
+    r = v->run == verb_enable ? enable_web(o) : CLI_OK;
+    return print_results(v, o, &all) ?: r;
 }
 
 int each_lease_run(const struct cli_verb *v, const struct cli_options *o)

@@ -20,8 +20,8 @@ static struct site_lease *add_lease(struct site *site)
 
 void site_deinit(struct site *site)
 {
-    SITE_FOREACH(lease, site)
-    free(lease);
+    SITE_FOREACH (lease, site)
+        free(lease);
     free(site->leases);
     *site = (struct site){};
     site_speak_of(NULL);
@@ -42,8 +42,8 @@ int site_worst_code(const struct site *site)
 {
     int code = CLI_OK;
 
-    SITE_FOREACH(lease, site)
-    code = lease->code > code && lease->code != CLI_SKIPPED ? lease->code : code;
+    SITE_FOREACH (lease, site)
+        code = lease->code > code && lease->code != CLI_SKIPPED ? lease->code : code;
     return code;
 }
 
@@ -61,8 +61,9 @@ int site_print_json(const struct site *site, const json_t *results)
 {
     json_t *list = json_array();
 
-    SITE_FOREACH(lease, site)
-    json_array_append_new(list, site_result_json(lease, json_incref(json_object_get(results, lease->name))));
+    SITE_FOREACH (lease, site)
+        json_array_append_new(list,
+                              site_result_json(lease, json_incref(json_object_get(results, lease->name))));
     return output_json(stdout, list);
 }
 
@@ -70,11 +71,11 @@ int site_print_json(const struct site *site, const json_t *results)
 
 static const struct site_lease *find_group(const struct site *site, const struct site_lease *lease)
 {
-    SITE_FOREACH(other, site)
-    for (size_t i = 0; other->group && i < lease->config.endpoint_count; i++)
-        if (config_has_endpoint(&other->config, lease->config.endpoints[i]) &&
-            strcmp(other->config.name, lease->config.name) != 0)
-            return other->group;
+    SITE_FOREACH (other, site)
+        for (size_t i = 0; other->group && i < lease->config.endpoint_count; i++)
+            if (config_has_endpoint(&other->config, lease->config.endpoints[i]) &&
+                strcmp(other->config.name, lease->config.name) != 0)
+                return other->group;
     return lease;
 }
 
@@ -137,10 +138,10 @@ static struct site_lease *choose_opener(const struct site *site, const struct si
 {
     struct site_lease *best = NULL;
 
-    SITE_FOREACH(lease, site)
-    if (is_due(lease, group) && (!best || (!config_logs_in_alike(&lease->config, &best->config) &&
-                                           rank_login(&lease->config) > rank_login(&best->config))))
-        best = lease;
+    SITE_FOREACH (lease, site)
+        if (is_due(lease, group) && (!best || (!config_logs_in_alike(&lease->config, &best->config) &&
+                                               rank_login(&lease->config) > rank_login(&best->config))))
+            best = lease;
     return best;
 }
 
@@ -207,10 +208,10 @@ struct search {
 static struct site_lease *find_lease(const struct site *site, const struct site_lease *group,
                                      const char *name)
 {
-    SITE_FOREACH(lease, site)
-    if (lease->group ? lease->group == group && strcmp(lease->config.name, name) == 0
-                     : strcmp(lease->name, name) == 0)
-        return lease;
+    SITE_FOREACH (lease, site)
+        if (lease->group ? lease->group == group && strcmp(lease->config.name, name) == 0
+                         : strcmp(lease->name, name) == 0)
+            return lease;
     return NULL;
 }
 
@@ -273,9 +274,9 @@ static void read_group(struct site *site, const struct site_lease *group, site_r
         return;
     _cleanup_(session_end) struct session s = session_beside(site->session);
 
-    SITE_FOREACH(lease, site)
-    if (is_due(lease, group))
-        *HEAP_ADD(s.batch, s.batch_count) = &lease->config;
+    SITE_FOREACH (lease, site)
+        if (is_due(lease, group))
+            *HEAP_ADD(s.batch, s.batch_count) = &lease->config;
     s.config = &opener->config;
     site_speak_of(opener);
     output_set_lease(NULL); /* a failure concerns them all */
@@ -286,19 +287,19 @@ static void read_group(struct site *site, const struct site_lease *group, site_r
     }
     int shared_code = has_login ? CLI_OK : session_connect(&s, SESSION_READS);
 
-    SITE_FOREACH(lease, site)
-    if (is_due(lease, group) && shared_code != CLI_OK)
-        lease->code = shared_code;
-    else if (is_due(lease, group))
-        shared_code = read_one(&s, lease, read, context);
+    SITE_FOREACH (lease, site)
+        if (is_due(lease, group) && shared_code != CLI_OK)
+            lease->code = shared_code;
+        else if (is_due(lease, group))
+            shared_code = read_one(&s, lease, read, context);
     free(s.batch);
 }
 
 int site_read(struct site *site, site_read_fn read, void *context)
 {
-    SITE_FOREACH(lease, site)
-    if (lease->group == lease)
-        read_group(site, lease, read, context);
+    SITE_FOREACH (lease, site)
+        if (lease->group == lease)
+            read_group(site, lease, read, context);
     site_speak_of(NULL);
     return site_worst_code(site);
 }

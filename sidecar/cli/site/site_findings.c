@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/inspect/json_field.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/problem.h"
@@ -18,7 +19,7 @@
 #define PROGRAM     "galera-lease "
 
 /* In the findings with these codes, each time says when the cause began. */
-#define TIMED_CODES "not-seen drained hold stopped outage write-stall node-behind"
+#define TIMED_CODES "not-seen hold stopped outage write-stall node-behind"
 
 /* The length of "@prefix@lease" at the start of @text, or 0. */
 static size_t mention_length(const char *text, const char *prefix, const char *lease)
@@ -94,11 +95,20 @@ static bool says_the_same(const char *a, const char *a_lease, const char *b, con
     return true;
 }
 
+/* One drain reaches the leases through their own accounts, and those that the host joins only later. */
+static const char *cause_of(const char *text, const char *code)
+{
+    const char *since = code && strcmp(code, "drained") == 0 ? strstr(text, " since ") : NULL;
+
+    return since ? strstr(since, ": ") ?: text : text; /* the remedy names the member */
+}
+
 static bool has_same_cause(const struct check_finding *a, const char *a_lease, const struct check_finding *b,
                            const char *b_lease)
 {
     return a->level == b->level && strcmp(a->topic, b->topic) == 0 && strcmp(a->where, b->where) == 0 &&
-           says_the_same(a->text, a_lease, b->text, b_lease, b->code && wordlist_has(TIMED_CODES, b->code)) &&
+           says_the_same(cause_of(a->text, b->code), a_lease, cause_of(b->text, b->code), b_lease,
+                         b->code && wordlist_has(TIMED_CODES, b->code)) &&
            says_the_same(a->remedy, a_lease, b->remedy, b_lease, false);
 }
 
@@ -125,6 +135,21 @@ void site_findings_add_line(struct site_findings *f, const char *lease, enum fin
 
     one->code = code;
     site_findings_add(f, lease, one);
+}
+
+void site_findings_add_json(struct site_findings *f, const char *lease, const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const json_t *one = json_array_get(warnings, i);
+        const char *level = json_field_text(one, "level");
+
+        site_findings_add_line(f, lease,
+                               strcmp(level, "FAIL") == 0   ? FINDING_FAIL
+                               : strcmp(level, "WARN") == 0 ? FINDING_WARN
+                                                            : FINDING_STATE,
+                               json_field_text(one, "code"), json_field_text(one, "text"),
+                               json_field_text(one, "action"));
+    }
 }
 
 /* What replaces the flag of one lease in the command that @text ends with. */
@@ -180,6 +205,26 @@ void site_findings_print(const struct site_findings *f, enum finding_level lowes
         for (size_t i = 0; i < f->merged.count; i++)
             if ((int)f->merged.list[i].level == level)
                 print_one(f, i, file);
+}
+
+json_t *site_findings_json(const struct site_findings *f)
+{
+    json_t *list = json_array();
+
+    for (int level = FINDING_FAIL; level >= FINDING_OK; level--)
+        FINDINGS_FOREACH (one, &f->merged) {
+            const struct site_cause *cause = &f->causes[one - f->merged.list];
+
+            if ((int)one->level != level)
+                continue;
+            _cleanup_(freep) char *text = word_for(one->text, cause);
+            _cleanup_(freep) char *remedy = word_for(one->remedy, cause);
+
+            json_array_append_new(list,
+                                  json_pack("{s:s, s:s, s:s, s:s}", "level", finding_level_name(one->level),
+                                            "text", text, "action", remedy, "leases", cause->leases));
+        }
+    return list;
 }
 
 void site_findings_deinit(struct site_findings *f)

@@ -402,8 +402,8 @@ int verb_check_site(struct session *session)
 
     if (site_load_files(session, true, &site) != CLI_OK)
         return CHECK_UNKNOWN;
-    SITE_FOREACH(lease, &site)
-    *HEAP_ADD(subjects, count) = (struct subject){.path = lease->path, .config = &lease->config};
+    SITE_FOREACH (lease, &site)
+        *HEAP_ADD(subjects, count) = (struct subject){.path = lease->path, .config = &lease->config};
     check_subjects(session->options, subjects, count);
     HEAP_FOREACH (s, subjects, count) /* a check that could not run must not hide one that has failed */
         code = code == CHECK_FAIL || (s->code != CHECK_FAIL && s->code < code) ? code : s->code;

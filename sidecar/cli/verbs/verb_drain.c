@@ -45,8 +45,7 @@ static int choose_leases(struct session *s, struct drain *d)
     if (r != CLI_OK)
         return r;
     strcpy(d->host, MEMBER_IN(d, d->site.leases[0]));
-    SITE_FOREACH(lease, &d->site)
-    {
+    SITE_FOREACH (lease, &d->site) {
         bool serves =
             !member || lease->lists_member || lease->has_run || strcmp(lease->config.member, member) == 0;
 
@@ -128,8 +127,7 @@ static int take_back(struct drain *d)
 /* A lease that fails is noted, and skipped from then on. Only a refusal ends this. */
 static int mark_all(struct drain *d, bool drains)
 {
-    SITE_FOREACH(lease, &d->site)
-    {
+    SITE_FOREACH (lease, &d->site) {
         bool changed = false, is_refused = false;
 
         lease->code = lease->is_skipped ? CLI_SKIPPED : mark(d, lease, drains, &changed, &is_refused);
@@ -148,9 +146,9 @@ static json_t *describe(const struct drain *d)
 {
     json_t *names = json_array();
 
-    SITE_FOREACH(lease, &d->site)
-    if (lease->code == CLI_OK)
-        json_array_append_new(names, json_string(lease->name));
+    SITE_FOREACH (lease, &d->site)
+        if (lease->code == CLI_OK)
+            json_array_append_new(names, json_string(lease->name));
     return json_pack("{s:s, s:o, s:b}", "member", d->host, "leases", names, "changed", d->changed_count > 0);
 }
 

@@ -8,54 +8,10 @@
 #include "cli/site/site.h"
 #include "cli/site/site_findings.h"
 #include "cli/terminal.h"
-#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/wait.h"
-
-static void drop_ended_commands(struct member_rows *members)
-{
-    size_t count = 0;
-
-    for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
-        if (!rows_member_runs_command(m) || !rows_member_has_role(m, "ended"))
-            memmove(&members->list[count++], m, sizeof *m);
-    members->count = count;
-}
-
-/* Gets the verb's exit @code for this lease. False: it has failed. */
-typedef bool (*show_fn)(const struct listing *listing, int code, void *context);
-
-/* Reads the database once. */
-static int read_and_show(struct session *s, show_fn show, void *context)
-{
-    static struct lease_rows_report report;
-    _cleanup_(lease_rows_deinit) struct lease_rows rows = {};
-    _cleanup_(table_freep) struct table *alarms = NULL;
-    const char *lease = s->config->name;
-    int r = lease_rows_read(s, &rows);
-
-    if (r != CLI_OK)
-        return r;
-    drop_ended_commands(&rows.members);
-    blocking_require_objects(s->db, true);
-    alarms = blocking_query_lease(s->db, lease, OPEN_ALARMS_SQL, lease, LISTING_ALARMS_MAX + 1);
-    blocking_require_objects(s->db, false);
-    r = session_require_reads(s, "cannot read the alarms") ?: lease_rows_make_report(s, &rows, &report);
-    if (r != CLI_OK)
-        return r;
-
-    struct listing listing = lease_rows_listing(&rows, s->config);
-    bool leader_unknown = listing_leader_unknown(&listing);
-    bool is_well = listing_has_leader(&listing) || report_has(&report.report, REPORT_COMMANDS);
-    int code = is_well ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
-
-    listing.facts = &report.facts;
-    listing.report = &report.report;
-    listing.alarms = alarms;
-    return show(&listing, code, context) ? code : CLI_FAILED;
-}
 
 static bool print_lease(const struct listing *listing, int, void *context)
 {
@@ -73,7 +29,7 @@ static bool print_lease(const struct listing *listing, int, void *context)
 
 static int list_lease(struct session *s)
 {
-    int r = read_and_show(s, print_lease, s);
+    int r = lease_rows_show(s, print_lease, s);
 
     if (s->options->watch)
         blocking_disconnect(s->db);
@@ -133,7 +89,7 @@ static int read_for_overview(struct session *s, struct site_lease *lease, void *
     struct overview *v = context;
 
     v->lease = lease;
-    return read_and_show(s, add_to_overview, v);
+    return lease_rows_show(s, add_to_overview, v);
 }
 
 static int print_overview(const struct site *site, const struct overview *v)
@@ -142,8 +98,7 @@ static int print_overview(const struct site *site, const struct overview *v)
     struct libscols_table *table = listing_new_table_of(titles, COLUMNS, stdout);
     bool ok = true;
 
-    SITE_FOREACH(lease, site)
-    {
+    SITE_FOREACH (lease, site) {
         const json_t *row = json_object_get(v->results, lease->name);
         const char *cells[COLUMNS] = {"FAIL", lease->name, "?", "?", "?"};
 
@@ -163,7 +118,7 @@ static int print_in_full(struct session *s, struct site_lease *lease, void *coun
         putchar('\n');
     if (!terminal_is_stdout() && !s->options->config_path[0])
         printf("Lease: %s\n", lease->name);
-    return read_and_show(s, print_lease, s);
+    return lease_rows_show(s, print_lease, s);
 }
 
 static int list_site(struct session *s)

@@ -49,7 +49,7 @@ static int find_run_dir(struct session *s)
         return CLI_OK;
     if (!c->name[0] && !config_path_is_of_new_lease(o, lease) &&
         advice_lease_of_config(o->config_path, lease, sizeof lease))
-        format_text(c->run_dir, sizeof c->run_dir, "/run/galera-lease/%s", lease);
+        format_text(c->run_dir, sizeof c->run_dir, CONFIG_RUN_DIRS "%s", lease);
     if (c->run_dir[0] && access(FSIO_PATH(c->run_dir, RUN_STATUS), F_OK) == 0)
         return CLI_OK;
     return session_load(s, false); /* prints why */
@@ -461,21 +461,6 @@ int verb_status(struct session *s)
 
 /* ---------------------------------------------------------------- the site */
 
-static void add_findings(struct site_findings *findings, const char *lease, const json_t *warnings)
-{
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const json_t *one = json_array_get(warnings, i);
-        const char *level = json_field_text(one, "level");
-
-        site_findings_add_line(findings, lease,
-                               strcmp(level, "FAIL") == 0   ? FINDING_FAIL
-                               : strcmp(level, "WARN") == 0 ? FINDING_WARN
-                                                            : FINDING_STATE,
-                               json_field_text(one, "code"), json_field_text(one, "text"),
-                               json_field_text(one, "action"));
-    }
-}
-
 static bool add_row(struct libscols_table *table, const struct site_lease *lease, const json_t *json)
 {
     const struct local_status s = local_status_decode(json);
@@ -502,13 +487,12 @@ static int print_site(const struct site *site, const json_t *results)
     struct libscols_table *table = listing_new_table_of(titles, ARRAY_SIZE(titles), stdout);
     bool ok = true;
 
-    SITE_FOREACH(lease, site)
-    {
+    SITE_FOREACH (lease, site) {
         const json_t *json = json_object_get(results, lease->name);
 
         ok = ok && add_row(table, lease, json);
         if (!json_is_false(json_object_get(json, "answers")))
-            add_findings(&findings, lease->name, json_object_get(json, "warnings"));
+            site_findings_add_json(&findings, lease->name, json_object_get(json, "warnings"));
     }
     ok = ok && scols_print_table(table) == 0;
     scols_unref_table(table);
@@ -534,8 +518,7 @@ int verb_status_site(struct session *s)
 
     if (r != CLI_OK)
         return r;
-    SITE_FOREACH(lease, &site)
-    {
+    SITE_FOREACH (lease, &site) {
         site_speak_of(lease);
         lease->is_skipped =
             lease->group &&

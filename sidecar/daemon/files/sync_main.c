@@ -354,7 +354,7 @@ static void enter_process(struct sync_worker *w)
     if (pread(SYNC_CONFIG_FD, &w->config, sizeof w->config, 0) != (ssize_t)sizeof w->config)
         _exit(EXIT_FAILURE);
     close(SYNC_CONFIG_FD);
-    advice_set_config(w->config.file);
+    config_set_sidecar_advice(&w->config);
     advice_set_user(w->config.user);
 
     int lock_fd = open(FSIO_PATH(w->config.run_dir, RUN_SYNC_LOCK), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);

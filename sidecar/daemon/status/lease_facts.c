@@ -110,6 +110,30 @@ static void query_jobs_if_due(struct known_facts *k, const struct lease_report *
     }
 }
 
+static void record_stop(const struct client_answer *a, void *userdata)
+{
+    struct known_facts *k = userdata;
+
+    if (client_rows(a))
+        lease_summary_decode_stop(client_rows(a), &k->summary);
+    k->ctx->report_due = k->ctx->status_due = true;
+}
+
+/* It asks again now and then, because a start and another stop may come between two of our reads. */
+static void query_stop_if_due(struct known_facts *k)
+{
+    const struct client_statement s = {record_stop, k, .reads = true, .low_priority = true};
+    uint64_t now_ns = clocks_boot_ns();
+
+    if (!rows_lease_is_blocked(&k->ctx->lease->row)) {
+        lease_summary_decode_stop(NULL, &k->summary);
+        k->stop_asked_ns = 0;
+    } else if ((k->stop_asked_ns == 0 || now_ns - k->stop_asked_ns >= ALARMS_INTERVAL_NS) &&
+               CLIENT_QUEUE(k->ctx->client, &s, statement_format, STOP_SQL, k->ctx->config->name) == 0) {
+        k->stop_asked_ns = now_ns;
+    }
+}
+
 void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *report)
 {
     const struct client_statement s = {record_alarms, k, .reads = true, .low_priority = true};
@@ -121,6 +145,7 @@ void lease_facts_query_if_due(struct known_facts *k, const struct lease_report *
         return;
     query_crashes_if_due(k, report);
     query_jobs_if_due(k, report);
+    query_stop_if_due(k);
     if ((k->alarms_asked_ns == 0 || own_alarms != k->own_alarms ||
          now_ns - k->alarms_asked_ns >= interval_ns) &&
         CLIENT_QUEUE(k->ctx->client, &s, statement_format, OPEN_ALARM_KINDS_SQL, k->ctx->config->name) == 0) {

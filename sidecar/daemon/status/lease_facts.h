@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Collects the input for the health report (report/lease_report.h). Most of it comes from the sidecar's
- * status and its last read of the member table. Only alarms, crash loops and jobs need extra queries.
+ * status and its last read of the member table. Only alarms, crash loops, jobs and a stop need extra queries.
  */
 #include "daemon/context.h"
 #include "database/client/client.h"
@@ -28,6 +28,7 @@ struct known_facts {
      */
     uint64_t queried_epoch, answered_epoch, known_epoch;
     uint64_t jobs_read_ns, jobs_asked_ns, own_runs; /* as for the alarms */
+    uint64_t stop_asked_ns;
     unsigned ticks;
 };
 

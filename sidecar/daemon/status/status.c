@@ -85,7 +85,6 @@ static void collect_holder(const struct status *s, struct view *v)
     v->row = l->row;
     v->row_known = l->watch.row_known;
     v->holder_seen_slow_ns = stall_status_holder_seen_ns(s->uses.stall_status);
-    v->row_ttl_ns = l->watch.ttl_ns;
     v->holder_leads = holder && (rows_member_has_role(holder, "leader") || pulsing) &&
                       strcmp(l->row.holder, s->ctx->config->member) != 0;
     snprintf(v->leader_address, sizeof v->leader_address, "%s",

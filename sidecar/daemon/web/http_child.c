@@ -12,9 +12,11 @@
 #include "daemon/status/condition.h"
 #include "daemon/status/errors.h"
 #include "daemon/web/http_protocol.h"
+#include "daemon/web/relay_protocol.h"
 #include "optional/web/http/dashboard.h"
 #include "optional/web/http/keypair.h"
 #include "optional/web/http/server.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -131,7 +133,7 @@ static void read_history_if_due(struct http_child *h)
 }
 
 /* False: the report is invalid, or exceeds a rate limit. */
-static bool handle_report(struct http_child *h, const struct http_report *r)
+static bool handle_report(struct http_child *h, const struct child_process *from, const struct http_report *r)
 {
     if (++h->report_count > REPORTS_PER_TICK_MAX)
         return false;
@@ -139,27 +141,33 @@ static bool handle_report(struct http_child *h, const struct http_report *r)
         read_history_if_due(h);
     else if (r->kind == HTTP_REPORT_CONFINE_GAPS)
         log_confine_gaps(h, r->value);
-    else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
-             ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
+    else if (r->kind == HTTP_REPORT_OUTCOME && from == &h->process && r->value <= 0 &&
+             r->value >= -EHWPOISON && ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
         on_outcome(h, r->value);
     else
         return false;
     return true;
 }
 
-static void on_reports(void *userdata)
+static void take_reports(struct http_child *h, struct child_process *from)
 {
-    struct http_child *h = userdata;
     struct http_report r;
     ssize_t size;
 
     do
-        size = recv(h->process.socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
-    while (size == sizeof r && handle_report(h, &r));
+        size = recv(from->socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
+    while (size == sizeof r && handle_report(h, from, &r));
     if (size < 0 && errno == EAGAIN)
         return;
-    child_process_kill(&h->process); /* the process is ending, or it misbehaves */
-    child_process_close_socket(&h->process);
+    child_process_kill(from); /* the process is ending, or it misbehaves */
+    child_process_close_socket(from);
+}
+
+static void on_reports(void *userdata)
+{
+    struct http_child *h = userdata;
+
+    take_reports(h, &h->process);
 }
 
 /* ---------------------------------------------------------------- start and restart */
@@ -215,7 +223,8 @@ static void on_end(void *userdata)
 
 static void start_if_due(struct http_child *h)
 {
-    if (!h->double_buffer || h->process.pid != 0 || clocks_boot_ns() < h->restart_ns)
+    if (!h->double_buffer || !h->ctx->config->http_listen[0] || h->process.pid != 0 ||
+        clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
     const struct child_program program = {.name = HTTP_PROGRAM,
@@ -231,9 +240,7 @@ static void start_if_due(struct http_child *h)
     schedule_restart(h);
 }
 
-/* ---------------------------------------------------------------- begin and end */
-
-static int set_up(struct http_child *h)
+static int share_memory(struct http_child *h)
 {
     int r = 0;
 
@@ -241,6 +248,62 @@ static int set_up(struct http_child *h)
         r = h->page_fd = fsio_reopen_read_only(guardian_page_fd(h->uses.guardian));
     if (r >= 0 && !h->mapped)
         r = double_buffer_create(&h->mapped, &h->buffer_fd);
+    return r < 0 ? r : 0;
+}
+
+/* ---------------------------------------------------------------- the relay */
+
+static void on_relay_reports(void *userdata)
+{
+    struct http_child *h = userdata;
+
+    take_reports(h, &h->relay);
+}
+
+static void on_relay_end(void *userdata)
+{
+    child_process_reap(&((struct http_child *)userdata)->relay);
+}
+
+/* A second connection is closed, and its peer tries again. A relay ends with its own connection. */
+static void on_relay_connection(void *userdata)
+{
+    struct http_child *h = userdata;
+    _cleanup_(closep) int fd = accept4(h->relay_listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    int r = fd < 0 && errno != EAGAIN ? -errno : 0;
+
+    if (r < 0) { /* it would be readable without end. The next tick listens again */
+        loop_unwatch(h->ctx->loop, h->relay_listen_fd);
+        closep(&h->relay_listen_fd);
+    } else if (fd >= 0 && h->relay.pid == 0 && (r = share_memory(h)) == 0) {
+        h->double_buffer = h->mapped;
+        h->has_had_relay = h->ctx->report_due = true;
+        r = child_process_start(
+            &h->relay, h->ctx->loop,
+            &(struct child_program){
+                HTTP_RELAY_PROGRAM, {h->buffer_fd, h->page_fd}, fd, on_relay_reports, on_relay_end, h});
+    }
+    if (r < 0)
+        log_end(h, "relay:", strerror(-r));
+}
+
+/* A command has no daemon, so `galera-lease web` reads its lease from the database. */
+static void listen_for_relay(struct http_child *h)
+{
+    if (h->relay_listen_fd >= 0 || h->ctx->job)
+        return;
+    int r = h->relay_listen_fd = relay_listen(h->ctx->config->run_dir);
+
+    if (r >= 0 && loop_watch(h->ctx->loop, h->relay_listen_fd, on_relay_connection, h) < 0)
+        closep(&h->relay_listen_fd);
+}
+
+/* ---------------------------------------------------------------- begin and end */
+
+static int set_up(struct http_child *h)
+{
+    int r = share_memory(h);
+
     if (r >= 0 && !h->keypair && h->ctx->config->http_tls_cert[0])
         r = keypair_reader_new(
             &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = h},
@@ -259,25 +322,26 @@ void http_child_reload(struct http_child *h)
                   "lease=%s error=\"%s\"", c->name, strerror(-r));
     if (h->keypair)
         keypair_reader_set_paths(h->keypair, c->http_tls_cert, c->http_tls_key);
-    h->double_buffer = r >= 0 && c->http_listen[0] ? h->mapped : NULL;
+    h->double_buffer = (r >= 0 && c->http_listen[0]) || h->has_had_relay ? h->mapped : NULL;
     h->started_ns = h->restart_ns = 0; /* restart at once, and do not log the kill as an error */
     h->outcome = 0;
     h->serves = false;
-    if (!h->double_buffer)
+    if (r < 0 || !c->http_listen[0])
         condition_clear(h->ctx, CONDITION_HTTP);
     child_process_kill(&h->process);
 }
 
 void http_child_init(struct http_child *h)
 {
-    h->process = CHILD_PROCESS_NONE;
-    h->page_fd = -1;
+    h->process = h->relay = CHILD_PROCESS_NONE;
+    h->page_fd = h->relay_listen_fd = -1;
     http_child_reload(h);
 }
 
 void http_child_supervise(struct http_child *h)
 {
     h->report_count = h->outcome_count = 0;
+    listen_for_relay(h);
     start_if_due(h);
 }
 
@@ -289,6 +353,7 @@ void http_child_end(struct http_child *h)
 {
     h->keypair = keypair_reader_free(h->keypair);
     h->double_buffer = NULL; /* it stays mapped: the certificate reader may still write to it */
+    child_process_kill(&h->relay);
     if (h->process.pid == 0)
         return;
     child_process_kill(&h->process);

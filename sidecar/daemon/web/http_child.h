@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Starts the HTTP process, and starts it again when it has ended. That process parses what any client sends,
- * so nothing here trusts it or waits for it. Its messages to us can only cause a log line, a heartbeat or a
- * read of the history, each at a limited rate.
+ * Starts the HTTP process, and starts it again when it has ended. Also starts a relay when `galera-lease web`
+ * connects. These processes parse what any client sends, so nothing here trusts them or waits for them. Their
+ * messages to us can only cause a log line, a heartbeat or a read of the history, each at a limited rate.
  */
 #include <stdint.h>
 
@@ -31,11 +31,15 @@ struct http_child {
     unsigned report_count, outcome_count; /* messages from the process in this second */
     int outcome;                          /* of the process's last try to serve: 0 or -errno */
     bool gaps_logged;
+
+    struct child_process relay; /* for galera-lease web (relay_protocol.h) */
+    int relay_listen_fd;
+    bool has_had_relay;
+
     uint64_t history_read_ns; /* when the history was last read for the dashboard */
 };
 
-/* Without http_listen all of these do nothing. */
-/* Creates the shared memory (double buffer) through which the process gets our status. */
+/* With http_listen, creates the shared memory (double buffer) through which the process gets our status. */
 void http_child_init(struct http_child *http_child);
 /* Starts the process if it is due. Call once a second, after the status was written to the buffer. */
 void http_child_supervise(struct http_child *http_child);

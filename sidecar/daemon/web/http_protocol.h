@@ -5,13 +5,15 @@
  */
 #include <stdint.h>
 
-#define HTTP_PROGRAM "galera-lease-http"
+#define HTTP_PROGRAM       "galera-lease-http"
+#define HTTP_RELAY_PROGRAM "galera-lease-relay" /* relay_protocol.h */
 
 /* The descriptors of the HTTP process. The first three are /dev/null. */
 enum {
     HTTP_BUFFER_FD = 3, /* shared memory with the sidecar's status, read-only */
     HTTP_PAGE_FD,       /* shared memory that shows whether the controller is being killed, read-only */
     HTTP_REPORT_FD,     /* a socket for sending struct http_report to the sidecar */
+    HTTP_RELAY_FD,      /* only for a relay: its connection */
 };
 
 enum http_report_kind {
@@ -26,5 +28,9 @@ struct http_report {
     int32_t value;
 };
 
-/* The main() of HTTP_PROGRAM. */
+/* The first step of a child that serves HTTP. */
+void http_detach(const char *name);
+
+/* The main() of each. */
 [[noreturn]] void http_main(void);
+[[noreturn]] void http_relay_main(void);

@@ -24,3 +24,13 @@ void open_alarms_decode(const struct table *table, struct open_alarms *ret)
         ret->kinds[ret->kind_count++].count = count;
     }
 }
+
+void lease_summary_decode_stop(const struct table *t, struct lease_summary *s)
+{
+    enum { STOPPED_AT, STOPPED_BY, STOP_REASON, RETIRED_AT };
+
+    utf8_copy(s->stopped_at, sizeof s->stopped_at, table_text(t, 0, STOPPED_AT));
+    utf8_copy(s->stopped_by, sizeof s->stopped_by, table_text(t, 0, STOPPED_BY));
+    utf8_copy(s->stop_reason, sizeof s->stop_reason, table_text(t, 0, STOP_REASON));
+    utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
+}

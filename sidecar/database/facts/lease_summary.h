@@ -35,5 +35,11 @@ struct lease_summary {
     "SELECT what, COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL "   \
     "GROUP BY lease, what ORDER BY what LIMIT 100"
 
+#define STOP_SQL                                                                                             \
+    "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops WHERE lease = '%s'"
+
+/* A NULL @table clears those fields. */
+void lease_summary_decode_stop(const struct table *table, struct lease_summary *summary);
+
 void open_alarms_decode(const struct table *table, struct open_alarms *ret);
 bool open_alarms_have(const struct open_alarms *alarms, const char *what);

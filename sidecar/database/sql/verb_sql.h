@@ -15,9 +15,6 @@
     "SELECT at, member, what, reason, epoch FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND "   \
     "acked_at IS NULL ORDER BY at LIMIT %d"
 
-#define STOP_SQL                                                                                             \
-    "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops WHERE lease = '%s'"
-
 #define NTH_EVENT_TIME_SQL                                                                                   \
     "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d"
 

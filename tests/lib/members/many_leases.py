@@ -9,7 +9,10 @@ import zlib
 import pytest
 from members import own_etc
 from members.sidecars import BINARY, RAW_ADVICE, Group, open_to_all_users, wait_for
+from members.webclient import http_request
 from observers.observer import Observer
+
+WEB_PORT = 8010
 
 
 class Host:
@@ -23,6 +26,7 @@ class Host:
         )
         assert self.keeper.stdout.readline()
         self.inside = ["nsenter", f"--target={self.keeper.pid}", "--mount", "--net"]
+        self.web, self.authority = None, None
 
     def cli(self, *words, code=0):
         """Runs a verb. `code` None: any exit code will do."""
@@ -39,6 +43,27 @@ class Host:
 
     def json(self, *words, code=0):
         return json.loads(self.cli(*words, "--json", code=code).stdout)
+
+    def serve(self, *flags):
+        """Starts the verb web, as its service does."""
+        listen = f"--listen={self.node.address}:{WEB_PORT}"
+        self.web = subprocess.Popen([*self.inside, BINARY, "web", "--foreground", listen, *flags])
+        wait_for("the port", lambda: self.code("/") == 200, 10)
+
+    def get(self, path):
+        return http_request(self.node, (self.node.address, WEB_PORT), path, tls=self.authority)
+
+    def code(self, path):
+        try:
+            return self.get(path).status
+        except OSError:
+            return 0
+
+    def end(self):
+        if self.web:
+            self.web.terminate()
+            assert self.web.wait(10) == 0
+        self.keeper.communicate()
 
 
 class Leases:
@@ -100,7 +125,7 @@ class Leases:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(Group.end, self.groups))
         for host in self.hosts:
-            host.keeper.communicate()
+            host.end()
         for observer in self.observers:
             observer.stop()
         problems = [problem for observer in self.observers for problem in observer.violations()]

@@ -38,7 +38,6 @@ int make_follower(void **state)
     view.row_known = view.holder_leads = true;
     view.row.state = LEASE_ROW_HELD;
     view.holder_seen_slow_ns = 1000 * S;
-    view.row_ttl_ns = 20 * S;
     strcpy(view.leader_address, "10.0.0.2");
     return 0;
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/macro.h"
+
 #define HISTORY_INTERVAL_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
 #define HISTORY_FRESH_NS    (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
 #define HISTORY_WAIT_MAX_NS LEASE_NS_PER_S       /* how long a reply waits for a fresh history */
@@ -99,13 +101,31 @@ static bool awaits_history(const struct dashboard_reader *d, const struct view *
            !view_database_is_silent(v, now);
 }
 
-bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b, const struct view *v,
-                     const struct view_now *now, struct handler_reply *r)
+static void read_members(struct dashboard_reader *d, const struct double_buffer *b)
 {
     if (double_buffer_read(b, BUFFER_MEMBERS, &d->versions[BUFFER_MEMBERS], &d->members, sizeof d->members))
         unpack_table(&d->members, &d->data.members);
     double_buffer_read(b, BUFFER_SIGHTINGS, &d->versions[BUFFER_SIGHTINGS], &d->data.sightings,
                        sizeof d->data.sightings);
+}
+
+void dashboard_reply_summary(struct dashboard_reader *d, const struct double_buffer *b, const struct view *v,
+                             const struct view_now *now, struct handler_reply *r)
+{
+    static const char *const omitted[] = {"alarms", "events", "handovers", "history_read_s", "hold", "since"};
+
+    read_members(d, b);
+    json_auto_t *json = dashboard_json(&d->data, v, now);
+
+    for (size_t i = 0; i < ARRAY_SIZE(omitted); i++)
+        json_object_del(json, omitted[i]);
+    handler_reply_json(r, json, JSON_COMPACT);
+}
+
+bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b, const struct view *v,
+                     const struct view_now *now, struct handler_reply *r)
+{
+    read_members(d, b);
     if (double_buffer_read(b, BUFFER_HISTORY, &d->versions[BUFFER_HISTORY], &d->history, sizeof d->history))
         unpack_table(&d->history, &d->data.history);
     if (awaits_history(d, v, now))

@@ -10,7 +10,8 @@
 #include "optional/web/http/double_buffer.h"
 #include "optional/web/http/handler.h"
 
-#define DASHBOARD_EVENTS_MAX 16
+#define DASHBOARD_EVENTS_MAX   16
+#define DASHBOARD_SUMMARY_PATH "/summary.json"
 
 struct dashboard_table {
     uint64_t read_at_fast_ns; /* when it was read; 0: never */
@@ -63,6 +64,11 @@ bool dashboard_claim_history_read(struct dashboard_reader *reader);
 /* For the HTTP process. False: no reply yet, because the history is being read (for at most a second). */
 bool dashboard_reply(struct dashboard_reader *reader, const struct double_buffer *buffer,
                      const struct view *view, const struct view_now *now, struct handler_reply *ret_reply);
+
+/* For the overview: the same without the history, so it causes no query. */
+void dashboard_reply_summary(struct dashboard_reader *reader, const struct double_buffer *buffer,
+                             const struct view *view, const struct view_now *now,
+                             struct handler_reply *ret_reply);
 
 /* Pure. Returns a new reference. */
 json_t *dashboard_json(const struct dashboard *dashboard, const struct view *view,

@@ -1,96 +1,34 @@
-"use strict";
-// Polls /status.json while the page is visible. Untrusted text becomes text nodes only, never HTML.
 
-const PAUSE_MS = 2000, FIRST_PAUSE_MS = 400, TIMEOUT_MS = 5000;
-const $ = (id) => document.getElementById(id);
-
-// ---- the document
-
-// Updates the children of a node. Each is a text, or [tag, attributes, ...children]. Only differences are
-// applied, so focus and selection stay, and a screen reader announces only what is new.
-function patch(parent, children) {
-  children = children.filter((w) => w !== null && w !== "");
-  children.forEach((w, i) => {
-    let node = parent.childNodes[i];
-    const text = typeof w === "string";
-    if (!node || (text ? node.nodeType !== Node.TEXT_NODE : node.localName !== w[0])) {
-      const fresh = text ? document.createTextNode("") : document.createElement(w[0]);
-      node ? node.replaceWith(fresh) : parent.append(fresh);
-      node = fresh;
-    }
-    if (text) {
-      if (node.data !== w) node.data = w;
-      return;
-    }
-    const [, attributes, ...inner] = w;
-    for (const name of node.getAttributeNames()) if (!(name in attributes)) node.removeAttribute(name);
-    for (const [name, value] of Object.entries(attributes))
-      if (node.getAttribute(name) !== value) node.setAttribute(name, value);
-    patch(node, inner);
-  });
-  while (parent.childNodes.length > children.length) parent.lastChild.remove();
-}
-
-const cell = (kind, ...children) => ["td", { role: "cell", ...(kind ? { class: kind } : {}) }, ...children];
-const labelled = (label, kind, text) =>
-  ["td", { role: "cell", class: kind, ...(text ? { "data-label": label } : {}) }, text];
-const badge = (kind, text) => ["span", { class: "badge " + kind }, text];
-const command = (text) => ["code", {}, text];
-
-// ---- texts
-
-function duration(s) {
-  if (s < 1) return "0 s";
-  if (s < 120) return `${Math.floor(s)} s`;
-  if (s < 7200) return `${Math.floor(s / 60)} min`;
-  if (s < 172800) return `${Math.floor(s / 3600)} h`;
-  return `${Math.floor(s / 86400)} days`;
-}
-const capitalize = (text) => text.replace(/^./, (c) => c.toUpperCase());
-const ago = (s) => (s < 2 ? "now" : `${duration(s)} ago`);
-const seconds = (at) => Date.parse(at.replace(" ", "T") + "Z") / 1000; // all times are UTC
-const between = (from, to) => duration(Math.max(0, seconds(to) - seconds(from)));
-const clock = (at) => at.slice(11, 19);
-// Omits the date if it is today.
-const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at.slice(0, 19)) + " UTC";
+// The dashboard of one lease. page.js comes before it.
 
 // As in util/advice.h, `text` is a constant of ours with each command in braces.
 const advise = (s, text) => text.replace(/{(.+?)}/g, `galera-lease $1 --lease ${s.lease}`);
 
 // ---- the parts
 
-// The followers that could take over in the promised time.
-const standbys = (s) => s.members.filter((m) => m.can_take_over);
-
-function verdict(s) {
-  const leader = s.members.find((m) => m.name === s.holder);
-  const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`),
+function explainVerdict(s) {
+  const check = ["span", {}, "If that lasts, run ", command(advise(s, "{check}")),
     " on any host: it says what is wrong, and what to do."];
   const began = s.since && `began at ${when(s.since, s.now)} (${between(s.since, s.now)} ago)`;
-  const facts = `Epoch ${s.epoch} ${began || "is the current one"}`;
   const successor = (text) => (standbys(s).length ? text : "No other member is seen that could take over.");
-  if (s.state === "nobody" && typeof s.retired_by === "string") return ["warn", "The lease is retired", []];
-  if (s.stopped && ["nobody", "stopping", "silent"].includes(s.state))
-    return ["warn", "The lease is stopped", []];
+  if (s.state === "commands") return ["This lease is for commands. Only those that run or wait are members."];
+  if (s.state !== "leads" && s.state !== "unknown" && (s.stopped || typeof s.retired_by === "string")) return [];
   switch (s.state) {
-    case "leads":
-      return [leader?.starting ? "warn" : "good", `${s.holder} leads`, [
-        facts, leader?.starting ? ". Its controller is starting." : ".",
-        s.redirect ? " " : null, s.redirect ? ["a", { href: "redirect" }, "Open its user interface"] : null]];
-    case "starting": return ["warn", `${s.holder} is about to lead`,
-      ["It has the lease, and starts its controller."]];
-    case "stopping": return ["warn", `${s.holder} stops its controller`,
-      [successor("Then it starts it again, or another member may lead.")]];
-    case "silent": return ["bad", `${s.holder} is silent`, [
-      "It holds the lease, and does not renew it. Its controller may still run. ",
-      successor("Another member may take over when the lease has run out.")]];
-    case "nobody": return ["bad", "No member holds the lease", [check]];
-    default: return ["bad", "This sidecar cannot tell who leads", [
+    case "leads": return [`Epoch ${s.epoch} ${began || "is the current one"}`,
+      s.members.some((m) => m.starting) ? ". Its controller is starting." : ".",
+      s.redirect ? " " : null, s.redirect ? ["a", { href: "redirect" }, "Open its user interface"] : null];
+    case "starting": return ["It has the lease, and starts its controller."];
+    case "stopping": return [successor("Then it starts it again, or another member may lead.")];
+    case "silent": return ["It holds the lease, and does not renew it. Its controller may still run. ",
+      hasWarning(s, "hold") ? "No member takes over before the hold ends."
+        : successor("Another member may take over when the lease has run out.")];
+    case "nobody": return [check];
+    default: return [
       s.health_code === "database" && s.database_heard_s !== null
         ? `The database has not answered for ${duration(s.database_heard_s)}. `
         : s.unwell ? capitalize(s.unwell) + ". " : null,
       s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null,
-      "A controller may run on another host. Look at the page of another member."]];
+      "A controller may run on another host. Look at the page of another member."];
   }
 }
 
@@ -117,10 +55,7 @@ const ALARMS = {
 };
 
 function notices(s) {
-  const warnings = s.warnings.filter((w) => w.code !== "alarms"); // they are listed below
-  const list = warnings.map((w) => ["p", { class: w.level === "FAIL" ? "notice bad" : "notice warn" },
-    ["strong", {}, w.text],
-    w.action ? ["span", { class: "action" }, `do: ${w.action}`] : null]);
+  const list = s.warnings.filter((w) => w.code !== "alarms").map(warningNotice); // they are listed below
   for (const a of s.alarms) {
     const reason = a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`;
     list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`],
@@ -139,8 +74,8 @@ function notices(s) {
 
 // The banner has the verdict and the notices. It is green only without a notice.
 function banner(s) {
-  const [kind, text, detail] = verdict(s), list = notices(s);
-  if (s.warnings.some((w) => w.level === "FAIL")) return ["bad", text, detail, list];
+  const [kind, text] = whoLeads(s), detail = explainVerdict(s), list = notices(s);
+  if (hasFailure(s)) return ["bad", text, detail, list];
   return [kind === "good" && list.length ? "warn" : kind, text, detail, list];
 }
 
@@ -149,6 +84,8 @@ const STATES =
 
 function memberRow(s, m) {
   let [kind, label] = STATES[m.state];
+  if (m.state === "f" && m.drained) [kind, label] = ["warn", "drained"];
+  else if (m.state === "f" && m.priority === 0 && !m.can_take_over) [kind, label] = ["warn", "cannot lead"];
   if (m.role === "ended") [kind, label] = ["unknown", "ended"];
   const self = m.name === s.member;
   const normal = m.state === "l" && !m.starting || m.ready;
@@ -174,7 +111,8 @@ function showMembers(s) {
   const caveat = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
     : s.state === "unknown" ? `As the database said ${duration(s.members_read_s)} ago.`
       : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
-  const takeover = s.hold ? "none takes over during the hold" : `${standbys(s).length} could take over`;
+  const takeover = s.state === "commands" ? "each runs a command, or waits"
+    : hasWarning(s, "hold") ? "none takes over during the hold" : `${standbys(s).length} could take over`;
   const notes = s.notes.map((n) => ` Note: ${n.text}.`).join("");
   patch($("members-note"), [(caveat || `${s.members.length} in all; ${takeover}.`) + notes]);
 }
@@ -228,7 +166,7 @@ function showEvents(s) {
     }
     rows.push([
         "tr", {role : "row"}, cell("short", clock(e.at)), cell("short", e.member),
-        cell("", e.alarm ? badge("bad", e.what) : e.text.what), cell("reason", reasonText(e)),
+        cell("event", e.alarm ? badge("bad", e.what) : e.text.what), cell("reason", reasonText(e)),
         labelled("epoch", "number", String(e.epoch))
     ]);
   }
@@ -288,59 +226,23 @@ function showSidecar(s) {
 
 // ---- the whole page
 
-const COLOURS = { good: "#1a8a43", warn: "#d98200", bad: "#d3222f", unknown: "#78828d" };
-
-function showHeadline(kind, text, detail) {
-  if ($("verdict").className !== kind) $("verdict").className = kind;
-  patch($("headline"), [text]);
-  patch($("detail"), detail);
-  const icon = `data:image/svg+xml,<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 8 8">` +
-    `<circle cx="4" cy="4" r="4" fill="${COLOURS[kind].replace("#", "%23")}"/></svg>`;
-  const link = document.querySelector("link[rel=icon]");
-  if (link.getAttribute("href") !== icon) link.setAttribute("href", icon);
-}
-
 function show(s) {
-  const [kind, text, detail, list] = banner(s);
-  document.title = `${text} – ${s.lease}`;
+  const [kind, text, detail, list] = banner(s), hasSidecar = s.state !== "commands";
   document.body.className = s.state === "unknown" ? "old-database" : "";
   patch($("lease"), [s.lease]);
   patch($("seen-from"), [`seen from ${s.member} at ${clock(s.now)} UTC`]);
-  showHeadline(kind, text, detail);
+  $("overview").hidden = hasSidecar && !s.has_overview;
+  showHeadline(kind, text, detail, s.lease);
   patch($("notices"), list);
   showMembers(s);
   showJobs(s);
+  for (const part of document.querySelectorAll(".of-sidecar")) part.hidden = !hasSidecar;
+  if (!hasSidecar) return null;
   showHandovers(s);
   showEvents(s);
   showSidecar(s);
+  // The history is being read now.
+  return s.history_read_s === null && s.state !== "unknown" ? FIRST_PAUSE_MS : null;
 }
 
-let last = null;
-
-function showNoAnswer() {
-  document.body.className = "old-database old-sidecar";
-  document.title = "No answer – " + (last ? last.lease : "galera-lease");
-  showHeadline("bad", "This sidecar does not answer", [
-    last ? `What stands below is from ${clock(last.now)} UTC. ` : null,
-    "It is asked again and again. Look at the page of another member."]);
-}
-
-async function refresh() {
-  let pause = PAUSE_MS;
-  try {
-    const reply = await fetch("status.json",
-      { credentials: "omit", signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (!reply.ok) throw new Error(reply.status);
-    last = await reply.json();
-    show(last);
-    // The history is being read now.
-    if (last.history_read_s === null && last.state !== "unknown") pause = FIRST_PAUSE_MS;
-  } catch (error) {
-    console.warn(error);
-    showNoAnswer();
-  }
-  if (!document.hidden) setTimeout(refresh, pause);
-  else document.addEventListener("visibilitychange", refresh, { once: true }); // no polling while hidden
-}
-
-refresh();
+poll(show, (s) => s.lease, "This sidecar does not answer");

@@ -88,7 +88,9 @@ static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char page[REDIRECT_URL_MAX] = "";
     json_t *member = view_json_member(&s->member_context, m);
-    const char *url = s->view->constants.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
+    const char *url = s->now->page_url
+                          ?: s->view->constants.tls ? "https://{address}:{port}/"
+                                                    : "http://{address}:{port}/";
     bool can_take_over = takeover_judge_standby(&s->member_context, m, failover_ms(s)) == TAKEOVER_READY;
     bool ready = can_take_over && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
@@ -110,6 +112,15 @@ static json_t *members_json(const struct context *s)
 
 /* ---------------------------------------------------------------- who leads */
 
+/* The table of the members calls it "not seen", and it has not renewed for half of that time. */
+static bool is_gone(const struct context *s, const struct rows_member *holder)
+{
+    uint64_t unseen_ms = sub_u64(s->now->clocks.slow_ns, s->view->holder_seen_slow_ns) / LEASE_NS_PER_MS;
+
+    return member_status_state_char(&s->member_context, holder) == '-' &&
+           unseen_ms > rows_silence_ms(s->member_context.ttl_ms, &s->view->row) / 2;
+}
+
 static const char *holder_state(const struct context *s)
 {
     const struct lease_row *row = &s->view->row;
@@ -117,12 +128,12 @@ static const char *holder_state(const struct context *s)
     /* Our own row never counts as silent: a member tracks only the renewals of other holders. */
     bool ours = strcmp(row->holder, s->view->constants.member) == 0 && s->view->role != LEASE_FOLLOWER;
 
+    if (!ours && (view_holder_is_silent(s->view, s->now) || (m && is_gone(s, m))))
+        return "silent";
     if (row->state == LEASE_ROW_HANDOVER)
         return "stopping";
     if (view_other_member_leads(s->view, s->now))
         return "leads";
-    if (!ours && view_holder_is_silent(s->view, s->now))
-        return "silent";
     if (m && (strcmp(m->role, lease_role_name(LEASE_DEMOTING)) == 0 ||
               strcmp(m->role, lease_role_name(LEASE_FENCED)) == 0))
         return "stopping";
@@ -326,6 +337,7 @@ static json_t *dashboard_object(const struct context *s)
     json_object_set_new(root, "member", json_string(s->view->constants.member));
     json_object_set_new(root, "version", json_string(s->view->constants.version));
     json_object_set_new(root, "now", json_string(at));
+    json_object_set_new(root, "has_overview", json_boolean(s->now->page_url != NULL));
     json_object_set_new(root, "state", json_string(state));
     json_object_set_new(root, "holder", json_string(held ? s->view->row.holder : ""));
     json_object_set_new(root, "epoch", json_integer((json_int_t)s->view->row.version.epoch));

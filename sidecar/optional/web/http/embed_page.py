@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Joins the dashboard's files into one page, in a C header: embed_page.py OUTPUT HTML CSS JS
+"""Joins a page's files into one, in a C header: embed_page.py OUTPUT HTML CSS JS...
 
 Style and script are inlined, and the policy names their hashes. So a browser runs and shows nothing else."""
 
@@ -16,13 +16,18 @@ def inline(page: str, reference: str, tag: str, text: str) -> tuple[str, str]:
     return page.replace(reference, f"<{tag}>{text}</{tag}>"), f"'sha256-{digest}'"
 
 
-def main(output: str, html: str, css: str, js: str) -> None:
-    page, style, script = (pathlib.Path(path).read_text("utf-8") for path in (html, css, js))
-    page, style = inline(page, '<link rel="stylesheet" href="dashboard.css">', "style", style)
+def read(path: str) -> str:
+    return pathlib.Path(path).read_text("utf-8")
+
+
+def main(output: str, html: str, css: str, *scripts: str) -> None:
+    name = pathlib.Path(html).stem
+    page, style = inline(read(html), '<link rel="stylesheet" href="page.css">', "style", read(css))
     # An inline script cannot be deferred, so it goes after the elements that it uses.
-    script_tag = '<script src="dashboard.js" defer></script>'
-    page = page.replace(f"{script_tag}\n", "").replace("</html>", f"{script_tag}\n</html>")
-    page, script = inline(page, script_tag, "script", script)
+    tags = "".join(f'<script src="{pathlib.Path(path).name}" defer></script>\n' for path in scripts)
+    assert tags in page
+    page = page.replace(tags, "").replace("</html>", f"{tags}</html>")
+    page, script = inline(page, tags, "script", "".join(map(read, scripts)))
     policy = (
         f"default-src 'none'; style-src {style}; script-src {script}; connect-src 'self'; "
         "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -30,9 +35,9 @@ def main(output: str, html: str, css: str, js: str) -> None:
     data = page.encode()
     lines = [", ".join(str(byte) for byte in data[i : i + 32]) for i in range(0, len(data), 32)]
     pathlib.Path(output).write_text(
-        "/* Made from dashboard.html, .css and .js at build time. */\n#pragma once\n"
-        f'#define PAGE_POLICY "{policy}"\n'
-        "static const unsigned char page_html[] = {\n" + ",\n".join(lines) + ", 0};\n"
+        f"/* Made from {name}.html and its style and scripts at build time. */\n#pragma once\n"
+        f'#define {name.upper()}_POLICY "{policy}"\n'
+        f"static const unsigned char {name}_html[] = {{\n" + ",\n".join(lines) + ", 0};\n"
     )
 
 

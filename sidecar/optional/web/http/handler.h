@@ -30,5 +30,10 @@ struct handler_reply {
 void handler_respond(const struct view *view, const struct view_now *now, const char *path,
                      struct handler_reply *ret_reply);
 
+void handler_reply_text(struct handler_reply *reply, unsigned status, const char *text);
+
+/* The dashboard of one lease, or the overview of all. */
+void handler_reply_page(struct handler_reply *reply, bool is_overview);
+
 /* @flags: those of json_dumps(). */
 void handler_reply_json(struct handler_reply *reply, const json_t *json, size_t flags);

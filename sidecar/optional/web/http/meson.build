@@ -1,7 +1,10 @@
-# The dashboard, as one file.
-page_h = custom_target('dashboard_page.h',
-  input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
-  command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
+# Each page, as one file.
+page_h = []
+foreach page : ['dashboard', 'overview']
+  page_h += custom_target(page + '_page.h',
+    input: files(page + '.html', 'page.css', 'page.js', page + '.js'), output: page + '_page.h',
+    command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
+endforeach
 
 # The routes, which print the view and the report.
 handlers_deps = [report_dep]

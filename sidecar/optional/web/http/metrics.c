@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "report/sync_cost.h"
+#include "util/build_version.h"
 #include "util/cleanup.h"
 #include "util/heap.h"
 #include "util/macro.h"
@@ -305,14 +306,12 @@ static void render_sync_cost(struct metrics *m, const struct view *v, const stru
     }
 }
 
-static void render_open_alarms(struct metrics *m, const struct view *v, const struct view_now *now)
+static void render_open_alarms(struct metrics *m, const struct open_alarms *alarms, bool are_known)
 {
-    const struct open_alarms *alarms = &v->details.alarms;
-
     add_family(m, "open_alarms", "gauge", "Alarms of all members that are not acknowledged, as last read.");
     for (size_t i = 0; i < alarms->kind_count; i++)
         add_sample(m, "alarm", alarms->kinds[i].what, alarms->kinds[i].count);
-    add_metric(m, "open_alarms_known", "gauge", v->details.alarms_known && !view_is_stale(v, now),
+    add_metric(m, "open_alarms_known", "gauge", are_known,
                "1: the open alarms were read in the last minute.");
 }
 
@@ -453,13 +452,37 @@ static void render_server(struct metrics *m, const struct view_now *now)
                "Connections closed for being idle or slow, some to make room for others.");
 }
 
+static void render_build(struct metrics *m, const char *version, const char *member)
+{
+    add_family(m, "build_info", "gauge", "The sidecar's version, and which member it is.");
+    begin_sample(m, "", "version", version, "member", member);
+    strbuf_add(m->out, "1\n");
+}
+
+void metrics_render_up(const char *lease, bool is_up, struct strbuf *out)
+{
+    struct metrics m = {.out = out, .lease = lease};
+
+    add_metric(&m, "up", "gauge", is_up,
+               "Only from web. 0: no sidecar answers here, or the jobs cannot be read.");
+}
+
+void metrics_render_commands(const char *lease, const char *member, const struct lease_summary *summary,
+                             const struct lease_report *report, struct strbuf *out)
+{
+    struct metrics m = {.out = out, .lease = lease};
+
+    render_build(&m, build_version, member);
+    render_report(&m, report);
+    render_open_alarms(&m, &summary->alarms, true);
+    render_jobs(&m, &summary->jobs);
+}
+
 void metrics_render(const struct view *v, const struct view_now *now, struct strbuf *out)
 {
     struct metrics m = {.out = out, .lease = v->constants.lease};
 
-    add_family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
-    begin_sample(&m, "", "version", v->constants.version, "member", v->constants.member);
-    strbuf_add(out, "1\n");
+    render_build(&m, v->constants.version, v->constants.member);
     add_metric(&m, "old_build", "gauge", now->old_build,
                "1: another build was installed; the old one runs until the sidecar is restarted.");
     render_lease(&m, v, now);
@@ -470,7 +493,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     render_sync(&m, v, now);
     render_sync_cost(&m, v, now);
     render_floating_ips(&m, &v->details.floating_ips);
-    render_open_alarms(&m, v, now);
+    render_open_alarms(&m, &v->details.alarms, v->details.alarms_known && !view_is_stale(v, now));
     render_alarms(&m, v);
     render_jobs(&m, &v->jobs);
     render_hooks(&m, v);

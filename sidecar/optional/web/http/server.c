@@ -52,7 +52,7 @@ struct http_server {
     struct MHD_Daemon *daemon;
     struct slot slots[SLOT_COUNT];
     struct http_counts counts;
-    char body[HTTP_BODY_MAX];
+    char body[]; /* only the pages in use cost memory */
 };
 
 /* ---------------------------------------------------------------- requests */
@@ -83,7 +83,7 @@ static enum MHD_Result send_allow_header(struct http_server *s, struct MHD_Conne
 {
     struct handler_reply r = {.status = status};
 
-    strbuf_init(&r.body, s->body, sizeof s->body);
+    strbuf_init(&r.body, s->body, s->config.body_max);
     return send_reply(connection, &r);
 }
 
@@ -133,7 +133,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     s->counts.requests++;
     if (!reads)
         return send_allow_header(s, connection, 204);
-    strbuf_init(&r.body, s->body, sizeof s->body);
+    strbuf_init(&r.body, s->body, s->config.body_max);
     if (!s->config.handler(s->config.userdata, url, &s->counts, &r))
         return postpone_request(s, connection);
     return send_reply(connection, &r);
@@ -337,11 +337,13 @@ int http_server_new(const struct http_config *config, struct http_server **ret)
 {
     if (mhd_load())
         return -ELIBACC;
-    struct http_server *s = calloc(1, sizeof *s);
+    const size_t body_max = config->body_max ?: HTTP_BODY_MAX;
+    struct http_server *s = calloc(1, sizeof *s + body_max);
 
     if (!s)
         return -ENOMEM;
     s->config = *config;
+    s->config.body_max = body_max;
     for (unsigned i = 0; i < SLOT_COUNT; i++)
         s->slots[i].fd = -1;
     *ret = s;

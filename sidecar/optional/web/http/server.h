@@ -38,6 +38,7 @@ struct http_config {
     int listen_fd;
     int stop_fd; /* once it is readable or closed, http_server_iterate() returns false */
     uint64_t idle_ns;
+    size_t body_max; /* 0: HTTP_BODY_MAX */
     http_handler_fn handler;
     void *userdata;
 };
