@@ -217,6 +217,7 @@ def test_ci_leaves_out_only_what_the_slices_have(tree):
     calls = tree.calls() + tree.calls("ci")
     assert {call.split(" ", 2)[2] for call in calls if "pytest" in call} == {
         "tests/system -n 4 -m not ci and not slice",
+        "tests/browser -n 2",
         "tests/fleet -m not slice",
     }
     assert f"{ON_TRIXIE} system -- -n 2 -m ci and not slice" in calls
