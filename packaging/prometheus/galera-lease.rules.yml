@@ -1,4 +1,5 @@
-# Alerts for galera-lease. Add this file to your rule_files, and scrape the http_listen of every sidecar:
+# Alerts for galera-lease. Add this file to your rule_files, and scrape every host: the port of
+# "galera-lease web", or else the http_listen of each sidecar, but not both.
 #
 #   scrape_configs:
 #   - job_name: galera-lease          # the rules use this name
@@ -50,7 +51,7 @@ groups:
     annotations:
       summary: "Prometheus reaches no sidecar at all, so it cannot tell who leads"
       action: >-
-        Check that the hosts are up, and that http_listen and the targets in scrape_configs are the same.
+        Check that the hosts are up, and that they listen at the targets in scrape_configs.
   - alert: GaleraLeaseControllerNotStopped
     expr: galera_lease_unstopped == 1
     for: 30s
@@ -94,6 +95,13 @@ groups:
         Run "galera-lease history --lease {{ $labels.lease }}". galera-lease-sql(7), EVENTS AND ALARMS, says
         what to do about {{ $labels.alarm }}. Then run
         "galera-lease alarm ack --lease {{ $labels.lease }} --reason TEXT".
+  - alert: GaleraLeaseFailover
+    expr: count by (from) (galera_lease_failover_age_seconds < 900)
+    labels: {severity: warning}
+    # when: leases have left a member without a request in the last 15 min
+    annotations:
+      summary: "{{ $value }} lease(s) had a failover from {{ $labels.from }}"
+      action: Run "galera-lease history --handovers" on any host. It has each cause, and the downtime.
   - alert: GaleraLeaseFenced
     expr: increase(galera_lease_guardian_fences_total[15m]) > 0
     labels: {severity: warning}
@@ -167,7 +175,7 @@ groups:
       max by (lease, member, code) (galera_lease_finding{
       code!~"outage|no-failover|start-failed|differs|not-elected|crash-loop|alarms|drift|write-stall",
       code!~"network-cut-off|network-silent|address-conflict|files-unstored|files-near-limit|files-off",
-      code!~"old-program|version-differs|pending|untracked|pid-file|cannot-claim"}) > 0
+      code!~"old-program|version-differs|pending|untracked|pid-file|cannot-claim|not-seen"}) > 0
     for: 15m
     labels: {severity: warning}
     # when: any other finding is a warning or a failure
@@ -178,12 +186,32 @@ groups:
     expr: up{job="galera-lease"} == 0
     for: 2m
     labels: {severity: warning}
-    # when: a sidecar does not answer Prometheus
+    # when: a host does not answer Prometheus
     annotations:
-      summary: "The sidecar on {{ $labels.instance }} does not answer"
+      summary: "{{ $labels.instance }} does not answer"
       action: >-
-        Check that the host is up, then run "systemctl status 'galera-lease@*'" there. If it led, its log says
-        whether the guardian has stopped the controller.
+        Run "galera-lease list" on another host. Check that this host is up, then run
+        "systemctl status 'galera-lease*'" there. If it led, its log says whether the guardian has stopped the
+        controller.
+  - alert: GaleraLeaseSidecarDown
+    expr: count by (instance) (galera_lease_up == 0)
+    for: 2m
+    labels: {severity: warning}
+    # when: a host answers, but not for all its leases
+    annotations:
+      summary: "{{ $labels.instance }} has no answer for {{ $value }} of its leases"
+      action: Run "galera-lease check" on that host. It names those leases, and what to do.
+  # The two alerts above come first, so that a dead host gives one alert.
+  - alert: GaleraLeaseMemberNotSeen
+    expr: >-
+      count by (member) (max by (lease, member) (galera_lease_finding{code="not-seen"}))
+      unless on () (up{job="galera-lease"} == 0 or galera_lease_up == 0)
+    for: 15m
+    labels: {severity: warning}
+    # when: a member's heartbeats have stopped, and all targets answer
+    annotations:
+      summary: "{{ $labels.member }} sends no heartbeats for {{ $value }} lease(s)"
+      action: Run "galera-lease list". It says since when, and what to do.
   - alert: GaleraLeaseUnhealthy
     expr: galera_lease_healthy == 0
     for: 1m
