@@ -123,25 +123,36 @@ groups:
         The {{ $labels.hook }} hook of {{ $labels.lease }} fails again and again on {{ $labels.instance }}
       action: Its output is in the log of that host, with event=hook-output.
 
-  # ---- would a failover work?
-  - alert: GaleraLeaseNoSuccessor
+  # ---- would a failover work? While a host is down, each of the next two is one alert for all its leases.
+  - record: lease:galera_lease_healthy:too_few
     expr: >-
       sum by (lease) (galera_lease_healthy) < 2
       and on (lease) count by (lease) (max_over_time(galera_lease_healthy[1d])) > 1
+  - alert: GaleraLeaseNoSuccessor
+    expr: >-
+      (lease:galera_lease_healthy:too_few unless on () up{job="galera-lease"} == 0)
+      or (count(lease:galera_lease_healthy:too_few) and on () up{job="galera-lease"} == 0)
     for: 5m
     labels: {severity: warning}
     # when: fewer than two members are healthy
     annotations:
-      summary: "Only {{ $value }} member of {{ $labels.lease }} is seen to be well: a failover may not come"
-      action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
+      summary: >-
+        Fewer than two members of {{ or $labels.lease (print $value " lease(s)") }} are seen to be well: a
+        failover may not come
+      action: Run "galera-lease check", and start the sidecars that are down.
   - alert: GaleraLeaseNoFailover
-    expr: max by (lease) (galera_lease_finding{code="no-failover"})
+    expr: >-
+      (max by (lease) (galera_lease_finding{code="no-failover"}) unless on () up{job="galera-lease"} == 0)
+      or (count(max by (lease) (galera_lease_finding{code="no-failover"}))
+        and on () up{job="galera-lease"} == 0)
     for: 2m
     labels: {severity: warning}
     # when: no follower could take over in the promised time
     annotations:
-      summary: "No follower of {{ $labels.lease }} is sure to replace a lost leader in the promised time"
-      action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
+      summary: >-
+        No follower of {{ or $labels.lease (print $value " lease(s)") }} is sure to replace a lost leader in
+        the promised time
+      action: Run "galera-lease list". It says why, and what to do.
   - alert: GaleraLeaseStandbyNotReady
     expr: >-
       max by (lease, member, code) (galera_lease_finding{

@@ -30,8 +30,7 @@ FOR_ALL = {
     "verb_drain.c": "list",
     "overview.js": "check",
 }
-# Alerts that name no lease.
-ABOUT_A_HOST = "It has each cause", "on another host. Check", "It names those leases", "It says since when"
+ALERTS_FOR_ALL = [("galera-lease.rules.yml", verb) for verb in ("list", "check", "history")]
 CHANGE_THE_HOST = "enable", "disable", "delete", "web", "run", "replay"
 NEED_MORE = {"--watch", "--all", "--account-host"}  # a terminal, /etc/galera-lease or a password
 
@@ -125,7 +124,7 @@ def test_advised_commands_name_their_lease():
         each
         for each in advice(*SOURCES)
         if each[0] not in WITHOUT_LEASE and each[1] not in VERBS_OF_HOST and not names_it.match(each[2])
-        if FOR_ALL.get(each[0]) != each[1] and not any(text in each[2] for text in ABOUT_A_HOST)
+        if FOR_ALL.get(each[0]) != each[1] and each[:2] not in ALERTS_FOR_ALL
         if each[:2] != ("enable_selftest.c", "selftest")  # a step of the plan
     ] == []
 
