@@ -37,6 +37,7 @@ set_conf_error() {
 
 # Ends the hook if a line matches $1. $2 says what is wrong with it.
 refuse_line() {
+    [ -n "$conf_text" ] || return 0
     line=$(printf '%s\n' "$conf_text" | LC_ALL=C sed -nE "/$1/ { =; q }")
     [ -z "$line" ] || die "$conf: line $line: $2"
 }

@@ -1,3 +1,4 @@
+#include <malloc.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,11 @@ int main(int argc, char *argv[])
      * OpenSSL state as it ends.
      */
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    /*
+     * Fix the threshold, so that large structs always come from mmap() and their unused pages cost nothing.
+     * Otherwise glibc raises it, and calloc() writes zeros to all those pages.
+     */
+    mallopt(M_MMAP_THRESHOLD, 128 * 1024);
     int code = cli_main(argc, argv);
 
     if (worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS))

@@ -110,8 +110,8 @@ static void clear_sparsely(struct config *c)
     }
 }
 
-static int load(const char *path, config_verify_hook_fn verify, bool may_lack_controller, struct config *ret,
-                struct config_errors *errors)
+int config_load_into_zeros(const char *path, config_verify_hook_fn verify, bool may_lack_controller,
+                           struct config *ret, struct config_errors *errors)
 {
     _cleanup_(config_errors_deinit) struct config_errors unwanted = {};
     struct config_reader r = {.path = path,
@@ -121,7 +121,6 @@ static int load(const char *path, config_verify_hook_fn verify, bool may_lack_co
                               .verify_hook = verify,
                               .is_for_command = may_lack_controller && verify};
 
-    clear_sparsely(ret);
     snprintf(ret->file, sizeof ret->file, "%s", path);
     config_errors_deinit(r.errors);
     config_init(&r.file);
@@ -146,13 +145,15 @@ static int load(const char *path, config_verify_hook_fn verify, bool may_lack_co
 int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
                 struct config_errors *errors)
 {
-    return load(path, verify, false, ret, errors);
+    clear_sparsely(ret);
+    return config_load_into_zeros(path, verify, false, ret, errors);
 }
 
 int config_load_any(const char *path, config_verify_hook_fn verify, struct config *ret,
                     struct config_errors *errors)
 {
-    return load(path, verify, true, ret, errors);
+    clear_sparsely(ret);
+    return config_load_into_zeros(path, verify, true, ret, errors);
 }
 
 bool config_is_for_run(const char *path)

@@ -159,6 +159,10 @@ int config_load_any(const char *path, config_verify_hook_fn verify, struct confi
                     struct config_errors *errors);
 bool config_is_for_run(const char *path); /* is it such a file, and without errors? */
 
+/* Either of the two loads, for an @ret from calloc(). It does not touch the pages that stay empty. */
+int config_load_into_zeros(const char *path, config_verify_hook_fn verify, bool may_lack_controller,
+                           struct config *ret, struct config_errors *errors);
+
 /* Gives a zeroed @config the defaults that depend neither on the host nor on other options. */
 void config_set_fixed_defaults(struct config *config);
 

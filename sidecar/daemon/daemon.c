@@ -310,11 +310,6 @@ int daemon_run(struct config *c, const char *trace, struct once_job *job)
     priority_raise(); /* before there are other threads */
     priority_oom_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
-    /*
-     * Fix the threshold, so that large structs always come from mmap() and their unused pages cost no memory.
-     * Otherwise glibc raises it, and calloc() writes zeros to all those pages.
-     */
-    mallopt(M_MMAP_THRESHOLD, 128 * 1024);
     pthread_mutex_init(&sc->ctx.config_lock, NULL);
     sc->ctx.config = c;
     sc->ctx.job = job;

@@ -83,7 +83,7 @@ static void load_file(struct site *site, const char *path, bool is_quiet, bool i
 {
     _cleanup_(config_errors_deinit) struct config_errors errors = {};
     struct site_lease *lease = add_lease(site);
-    bool is_valid = (is_named ? config_load_any : config_load)(path, NULL, &lease->config, &errors) == 0;
+    bool is_valid = config_load_into_zeros(path, NULL, is_named, &lease->config, &errors) == 0;
 
     /* Such a file lacks command_user. It may belong to one user, whose password nobody else may read. */
     if (!is_valid && config_is_for_run(path)) {
