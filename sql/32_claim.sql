@@ -19,7 +19,7 @@ BEGIN
     DECLARE CONTINUE HANDLER FOR 1146, 1305, 1318 BEGIN END;
 
     SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard,
-        galera_lease.drain WHERE FALSE;
+        galera_lease.drain, galera_lease.member WHERE FALSE;
     CALL galera_lease.obey_bars();
     CALL galera_lease.move_epoch();
     CALL galera_lease.touch_guard();
@@ -86,6 +86,7 @@ PROCEDURE galera_lease.obey_bars(
     COMMENT 'for change_lease'
 BEGIN
     DECLARE takes, is_holder, is_stopped, is_reviving, needs_sync, is_drained BOOLEAN;
+    DECLARE host_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT member_key; -- R41.5
     DECLARE stop_user, stop_text, last_member TEXT;
     DECLARE open_requests INT UNSIGNED;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
@@ -95,7 +96,13 @@ BEGIN
            retired_at IS NOT NULL AND reviving AND retired_by = member_key, sync = 1
         INTO takes, is_holder, is_stopped, stop_user, stop_text, last_member, is_reviving, needs_sync
         FROM galera_lease.lease WHERE name = lease_key FOR UPDATE;
-    SELECT COUNT(*) INTO is_drained FROM galera_lease.drain WHERE lease = lease_key AND member = member_key;
+    IF member_key REGEXP '-[1-9][0-9]*$' AND NOT is_holder THEN
+        SELECT IF(COUNT(*) > 0, member_key,
+                  LEFT(member_key, LENGTH(member_key) - LENGTH(SUBSTRING_INDEX(member_key, '-', -1)) - 1))
+            INTO host_key FROM galera_lease.member WHERE name = member_key AND version <> 'run --';
+    END IF;
+    SELECT COUNT(*) INTO is_drained FROM galera_lease.drain
+        WHERE lease = lease_key AND member IN (member_key, host_key);
     SET takes = takes OR NOT is_holder;
     IF is_stopped AND takes THEN
         CALL galera_lease.fail(

@@ -1,12 +1,13 @@
 """drain and undrain (R41)."""
 
 import re
+import subprocess
 
 import pymysql
 import pytest
 from members.commands import NOT_STARTED, finish, start
 from members.commands import two_hosts  # noqa: F401 (a fixture)
-from members.member_steps import published_priority
+from members.member_steps import published_priority, start_follower, start_leader
 from members.sidecars import wait_for
 
 pytestmark = pytest.mark.ci
@@ -89,6 +90,35 @@ def test_drained_leader_goes_on_until_it_has_moved(two_member_group):
     leader.terminate()
     assert other.cli("forget", leader.name).returncode == 0
     assert other.node.causal("SELECT * FROM galera_lease.drains WHERE lease = %s", group.lease) == ()
+
+
+def test_drain_of_a_host_covers_the_commands_of_its_users(group, hosts):
+    """Without root, a command's member has the name of its host and its uid."""
+    user, other = hosts
+    user.options["member"], other.options["member"] = "m1-1000", "m1-x"
+    for member in hosts:
+        member.write_config()
+    running = start(user, "sh", "-c", "echo; exec cat", stdin=subprocess.PIPE)
+    running.stdout.readline()
+    wait_for("its row", lambda: "Acting as leader" in other.cli("list").stdout, 10)
+    done = other.cli("drain", "m1", *REASON)
+    assert done.returncode == 1 and f"a command still runs there: {group.lease}" in done.stderr, done
+    assert finish(running)[0] == 0
+    assert other.cli("drain", "m1", *REASON).returncode == 0
+    for flags in [], ["--once", "k"]:
+        code, output, errors = finish(start(user, "echo", "user", flags=flags))
+        assert (code, output) == (NOT_STARTED, "") and "new kernel" in errors
+    assert finish(start(other, "echo", "other", flags=["--once", "k"]))[:2] == (0, "other\n")
+    assert other.cli("undrain", "m1").returncode == 0
+    assert finish(start(user, "echo", "user"))[:2] == (0, "user\n")
+
+
+def test_drain_spares_a_host_whose_name_only_begins_alike(group):
+    first, second = group.add(1, name="db"), group.add(2, name="db-2")
+    group.init()
+    start_leader(first)
+    start_follower(second)
+    assert first.cli("drain", *REASON).returncode == 0 and group.leader() is second
 
 
 def test_drained_host_takes_no_key(hosts):

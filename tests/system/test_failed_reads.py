@@ -214,6 +214,11 @@ def raise_alarm(s):
     )
 
 
+def undrained(s):
+    drained(s)
+    s.reset = lambda: (s.do("undrain", "m2"), settle(s))
+
+
 def drained(s):
     pair(s)
     s.reset = lambda: s.do("drain", "m2", "--reason", "test")
@@ -369,7 +374,7 @@ CASES = [
     (dead_holder, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (damaged_row, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (pair, "forget --member m2", 1, "nothing was changed", SLOW),
-    (pair, "drain m2 --reason test", 0, "m2 is drained", SLOW),
+    (undrained, "drain m2 --reason test", 0, "m2 is drained", SLOW),
     (alone, "drain --reason test", 1, "no member but m1", ORDINARY),
     (drained, "undrain m2", 0, "can be elected again", ORDINARY),
     (new_lease, "delete --yes --socket {m.node.socket}", 0, "is deleted", SLOW),

@@ -12,6 +12,7 @@ struct drain {
     struct site site;
     char host[LEASE_NAME_MAX + 1]; /* for messages */
     char *needy;                   /* the leases that cannot spare it */
+    char *busy;                    /* the leases in which a command of it runs */
     char *failed;
     struct site_lease **changed;
     size_t changed_count;
@@ -21,6 +22,7 @@ static void drain_deinit(struct drain *d)
 {
     site_deinit(&d->site);
     free(d->needy);
+    free(d->busy);
     free(d->failed);
     free(d->changed);
 }
@@ -142,6 +144,20 @@ static int mark_all(struct drain *d, bool drains)
     return CLI_OK;
 }
 
+static int find_command(struct session *s, struct site_lease *lease, void *context)
+{
+    struct drain *d = context;
+    _cleanup_(table_freep) struct table *t =
+        config_driver(&lease->config)->starts_once
+            ? blocking_query_lease(s->db, s->config->name, LEADING_HOST_SQL, s->config->name)
+            : NULL;
+
+    if (t && t->rows > 0 &&
+        (table_equals(t, 0, 0, MEMBER_IN(d, lease)) || table_equals(t, 0, 1, MEMBER_IN(d, lease))))
+        heap_append_item(&d->busy, lease->name);
+    return session_require_reads(s, "it is unknown whether a command still runs");
+}
+
 static json_t *describe(const struct drain *d)
 {
     json_t *names = json_array();
@@ -174,10 +190,16 @@ int verb_drain(struct session *s)
         return r;
     json_auto_t *result = describe(&d);
 
-    r = each_lease_move(&d.site, &moves);
+    int read_code = site_read(&d.site, find_command, &d);
+
+    r = each_lease_move(&d.site, &moves) ?: read_code;
     fflush(stdout);
     if (d.failed)
         r = print_failed(&d, "still be elected");
+    else if (r == CLI_OK && d.busy)
+        r = output_fail(CLI_FAILED,
+                        "%s is drained, but a command still runs there: %s\nrepeat this until it has ended",
+                        d.host, d.busy);
     else if (r != CLI_OK)
         output_error("%s is drained, but not all of its leases have moved\nremove the cause, and repeat this",
                      d.host);

@@ -10,7 +10,7 @@
  * The revision rises with every change of the files in sql/ (tests/lint/check-schema). It keeps an older
  * `galera-lease init` from replacing views and routines that a newer one has installed.
  */
-#define SCHEMA_REVISION 28
+#define SCHEMA_REVISION 29
 /* That of 0.7.0. Only init works on an earlier one. */
 #define SCHEMA_REVISION_OLDEST 23
 #define SCHEMA_VERSION_SQL     "SELECT MAX(version) FROM galera_lease.schema_version"
