@@ -32,7 +32,7 @@ static const struct time_range interval_range = {
     "is not a valid time: write a whole number and ms, s or m, from 100ms to 1h"};
 static const struct time_range since_range = {
     LEASE_NS_PER_S, 876000 * HOUR_NS /* 100 years */, 1,
-    "is not a valid time: write a whole number and s, m or h, up to 876000h"};
+    "is not a valid time: write a whole number and s, m, h or d, up to 876000h"};
 static const struct time_range hold_range = {
     LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, LEASE_NS_PER_S,
     "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"};

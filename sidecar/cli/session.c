@@ -316,7 +316,8 @@ int session_read_lease(struct session *s, bool causal, struct lease_row *ret)
     if (found)
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
-                       "there is no lease %s in this database: run {init}. If galera-lease disable removed "
+                       "there is no lease %s in this database. If you have deleted it, remove its "
+                       "configuration. Else run {init}. If galera-lease disable removed "
                        "it, its controller may still run on the host where disable was run: start on that "
                        "host, or stop the controller first",
                        s->config->name);

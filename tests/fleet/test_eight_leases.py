@@ -161,6 +161,8 @@ def test_patch_a_host(site):
     assert upgrade.startswith("apt ")
     first.run(drain)
     assert first.name not in {one["holder"] for one in listed(second).values()}
+    line = first.run("runuser -u worker -- galera-lease run --lease lines -- echo ran", check=False)
+    assert (line.returncode, line.stdout) == (125, "") and "new kernel" in line.stderr
     first.reboot()
     first.wait_up()
     Hosts(first.fleet).wait_database()
@@ -190,10 +192,20 @@ def test_patch_a_host(site):
         second.run(forget.replace("node1", machine.name))
     second.run(f"{delete} --yes")
     for machine in first, second:
-        machine.run(remove)
+        machine.run(f"bash -c '{remove}' && test ! -e /etc/galera-lease/late.conf")
     assert "late" not in second.run("mariadb -Ne 'SELECT lease FROM galera_lease.leader'").stdout
     first.run(undrain)
     wait_standbys(second, "2")
+
+
+def test_lease_for_commands_is_removed_and_set_up_again(site):
+    first = site[0]
+    disable, _, delete, remove = (line.replace("app", "once") for line in commands("Remove a lease"))
+    for _ in range(2):
+        first.run("galera-lease enable --lease once --for-commands worker")
+        first.run(f"runuser -u worker -- galera-lease run --lease once -- true && {disable}")
+        [drop] = re.findall(r"DROP USER .*;", first.run(f"{delete} --yes").stdout)
+        first.run(f"""mariadb -e "{drop}" && bash -c '{remove}'""")
 
 
 def test_dead_host_is_one_alert_and_is_replaced(site, alerts, hosts_without_a_node):

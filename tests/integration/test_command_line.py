@@ -162,7 +162,7 @@ def test_invalid_since_is_rejected(time):
     assert run("history", "--lease", "a", "--since", time) == (
         2,
         "",
-        f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m or h, '
+        f'galera-lease history: --since "{time}" is not a valid time: write a whole number and s, m, h or d, '
         "up to 876000h; "
         "see galera-lease history --help\n",
     )

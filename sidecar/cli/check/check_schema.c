@@ -119,8 +119,10 @@ static void check_lease(const struct check_facts *facts, struct findings *f)
     if (!facts_know(facts, FACTS_PART_LEASE))
         return;
     if (!d->lease_found) {
-        findings_add(f, FINDING_FAIL, "lease", NULL, advise(CHECK_INIT_REMEDY),
-                     "there is no row for the lease %s", facts->config->name);
+        findings_add(
+            f, FINDING_FAIL, "lease", NULL,
+            advise("if you have deleted that lease, remove its configuration. Otherwise " CHECK_INIT_REMEDY),
+            "there is no row for the lease %s", facts->config->name);
         return;
     }
     if (d->row.epoch_table == 0 && d->row.version.epoch != 0)

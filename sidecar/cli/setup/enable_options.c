@@ -142,7 +142,7 @@ static const char *find_usage_problem(const struct cli_options *o, struct proble
         return "--no-tls is refused on Percona XtraDB Cluster: its login would give the password to a "
                "fake server";
     if (!o->config_path[0] && !cli_describes_lease(o))
-        return "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
+        return "/etc/galera-lease has no configuration, or several (then give --lease NAME, or --all).\n"
                "On the first host name the controller: galera-lease enable --unit NAME.service\n"
                "To move only an address: galera-lease enable --floating-ip ADDRESS --track-unit NAME\n"
                "If another host has been enabled, copy its configuration first: scp -rp "

@@ -9,6 +9,7 @@
 #include "database/blocking/blocking_request.h"
 #include "database/sql/site_sql.h"
 #include "util/format.h"
+#include "util/heap.h"
 
 /* The configuration may be gone already. A server that the flags name comes before its endpoints. */
 static int log_in(struct session *s)
@@ -57,6 +58,17 @@ static int confirm(struct session *s)
     return CLI_OK;
 }
 
+/* An administrator who may not read the accounts gets none. */
+static char *find_own_accounts(struct session *s)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(s->db, OWN_ACCOUNT_SQL, s->config->name);
+    char *accounts = NULL;
+
+    for (size_t i = 0; t && i < t->rows; i++)
+        heap_append_item(&accounts, table_text(t, i, 0));
+    return accounts;
+}
+
 int verb_delete(struct session *s)
 {
     const char *name = s->config->name;
@@ -68,13 +80,18 @@ int verb_delete(struct session *s)
 
     if (r != CLI_OK)
         return r;
+    _cleanup_(freep) char *accounts = find_own_accounts(s);
+
     if (blocking_call(s->db, &epoch, DELETE_LEASE_SQL, name) != BLOCKING_OK)
         return session_fail(s, "the lease is not deleted, or only in part. Repeat this");
     if (s->options->json)
         return output_json(
             stdout, json_pack("{s:s, s:b, s:I}", "lease", name, "done", true, "epoch", (json_int_t)epoch));
     printf("The lease %s is deleted. A later one with that name continues above epoch %" PRIu64 ".\n"
-           "No host was changed. Remove its files on each, where they remain: " ADVICE_CONFIG_DIR "%s.*\n",
-           name, epoch, name);
+           "No host was changed. On each, remove what remains of it:\n"
+           "    rm -rf " ADVICE_CONFIG_DIR "%s.{conf,key,run-password} /var/lib/galera-lease/%s{,.left}\n",
+           name, epoch, name, name);
+    if (accounts)
+        printf("Its account serves no lease now. Drop it, in SQL:\n    DROP USER %s;\n", accounts);
     return CLI_OK;
 }
