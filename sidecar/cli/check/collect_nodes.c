@@ -463,16 +463,15 @@ static void test_write(const struct node_probe *p, const struct node_job *first)
 {
     struct node_facts *n = first->node;
 
-    JOBS_FOREACH(job, p, first)
-    if (job->node->freshness.stale_ms > 0)
-        return; /* it would only hang */
+    JOBS_FOREACH (job, p, first)
+        if (job->node->freshness.stale_ms > 0)
+            return; /* it would only hang */
     pthread_mutex_t *lock = find_or_assign_mutex(p->mutexes, n->server.instance);
 
     pthread_mutex_lock(lock);
     probe_replication(first->login, n);
     pthread_mutex_unlock(lock);
-    JOBS_FOREACH(job, p, first)
-    {
+    JOBS_FOREACH (job, p, first) {
         job->node->unusable = n->unusable;
         if (!job->node->unknown.text[0])
             job->node->unknown = n->unknown;
@@ -515,17 +514,17 @@ static void probe_login(struct node_probe *p, const struct node_job *first)
             facts_copy_readings(n, p->examined);
         else
             examine_server(db, p, first);
-        JOBS_FOREACH(job, p, first)
-        config_follow(job->login->config, db);
+        JOBS_FOREACH (job, p, first)
+            config_follow(job->login->config, db);
         examine_first_lease(db, first->login->config, n);
         n->lookup_error = find_lookup_error(n->endpoint);
     }
-    JOBS_FOREACH(job, p, first)
-    if (job != first) {
-        examine_next_lease(db, job, previous);
-        previous = job->node;
-    }
-    db = blocking_close(db); /* one connection at a time */
+    JOBS_FOREACH (job, p, first)
+        if (job != first) {
+            examine_next_lease(db, job, previous);
+            previous = job->node;
+        }
+    blocking_close(steal_ptr(db)); /* one connection at a time */
     if (n->reached)
         test_write(p, first);
 }

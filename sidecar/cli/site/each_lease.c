@@ -134,11 +134,11 @@ static bool have_same_text(int a_fd, int b_fd)
 /* Prints the output of @first, and names all leases that have the same. */
 static void print_output(struct children *all, struct lease_child *first)
 {
-    _cleanup_(freep) char *names = NULL;
+    _cleanup_(freep) char *names = heap_format("%s", first->lease->name);
 
     CHILDREN_FOREACH (c, all)
-        if (c == first || (c->code == first->code && have_same_text(c->out_fd, first->out_fd) &&
-                           have_same_text(c->error_fd, first->error_fd))) {
+        if (c > first && c->code == first->code && have_same_text(c->out_fd, first->out_fd) &&
+            have_same_text(c->error_fd, first->error_fd)) {
             heap_append_item(&names, c->lease->name);
             c->is_printed = true;
         }
@@ -198,9 +198,9 @@ int each_lease_move(const struct site *site, json_t **ret_results)
     _cleanup_(children_deinit) struct children after = children_of(site);
 
     run_at_once(&before, verb_request_is_held_here, o);
-    int code = move_held(&before, &moves, false, o);
+    int first_code = move_held(&before, &moves, false, o);
+    int code = move_held(&before, &moves, true, o) ?: first_code;
 
-    code = move_held(&before, &moves, true, o) ?: code;
     run_at_once(&after, verb_request_is_held_here, o);
     if (print_left(&after, o->member ?: "this host") > 0)
         code = CLI_FAILED;

@@ -119,8 +119,11 @@ static int take_back(struct drain *d)
     bool changed, is_refused;
     int r = CLI_OK;
 
-    for (size_t i = 0; i < d->changed_count; i++)
-        r = mark(d, d->changed[i], false, &changed, &is_refused) ?: r;
+    for (size_t i = 0; i < d->changed_count; i++) {
+        int code = mark(d, d->changed[i], false, &changed, &is_refused);
+
+        r = code != CLI_OK ? code : r;
+    }
     return r == CLI_OK ? output_fail(CLI_FAILED, "%s is not drained, and no lease was moved", d->host)
                        : output_fail(r, "%s is drained in some leases only\ngalera-lease undrain %s", d->host,
                                      d->host);

@@ -280,6 +280,19 @@ static struct event_words describe_row(const struct table *t, size_t row)
                                  table_text(t, row, WHO), table_text(t, row, ORIGIN));
 }
 
+static const char *format_cell(const struct entry *e, const struct event_words *words, size_t index,
+                               char ret[CELL_MAX])
+{
+    utf8_copy(ret, CELL_MAX,
+              index == WHAT     ? words->what
+              : index == REASON ? words->reason
+              : index == LEASE  ? e->lease
+                                : table_text(e->table, e->row, index));
+    if (index == REASON && words->explanation[0])
+        strbuf_append_or_cut(ret, CELL_MAX, " (%s)", words->explanation);
+    return ret;
+}
+
 static int print_table(const struct history *h)
 {
     struct libscols_table *out = listing_new_table(stdout);
@@ -295,17 +308,8 @@ static int print_table(const struct history *h)
 
         r = line ? 0 : -1;
         for (size_t c = 0, at = 0; r == 0 && c < ARRAY_SIZE(columns); c++) {
-            size_t index = columns[c].index;
-
-            utf8_copy(text, sizeof text,
-                      index == WHAT     ? words.what
-                      : index == REASON ? words.reason
-                      : index == LEASE  ? e->lease
-                                        : table_text(e->table, e->row, index));
-            if (index == REASON && words.explanation[0])
-                strbuf_append_or_cut(text, sizeof text, " (%s)", words.explanation);
-            if (index != LEASE || h->is_of_site)
-                r = listing_set_cell(line, at++, text);
+            if (columns[c].index != LEASE || h->is_of_site)
+                r = listing_set_cell(line, at++, format_cell(e, &words, columns[c].index, text));
         }
     }
     if (r == 0)

@@ -133,8 +133,9 @@ static int list_site(struct session *s)
         return site_read(&site, print_in_full, &(size_t){0});
     struct overview v = {.options = o, .results = json_object(), .findings.lease_count = site.count};
 
-    code = site_read(&site, read_for_overview, &v);
-    code = (o->json ? site_print_json(&site, v.results) : print_overview(&site, &v)) ?: code;
+    int read_code = site_read(&site, read_for_overview, &v);
+
+    code = (o->json ? site_print_json(&site, v.results) : print_overview(&site, &v)) ?: read_code;
     json_decref(v.results);
     site_findings_deinit(&v.findings);
     return code;

@@ -12,7 +12,7 @@
 
 #define SERVICE   "galera-lease-web.service"
 #define UNIT_PATH "/etc/systemd/system/" SERVICE
-#define TEXT_SIZE (4 * PATH_MAX)
+#define TEXT_SIZE ((size_t)4 * PATH_MAX)
 
 /* The supervisor reads the files of all leases, also a password that belongs to a command's user. */
 #define UNIT_TEXT                                                                                            \

@@ -150,8 +150,8 @@ static bool take_reply(struct route *r, uint64_t until_ns, struct handler_reply 
 /* A late reply is dropped: it was true for an earlier request. */
 static bool send_request(const struct routes *all, struct route *r, const char *path)
 {
-    const struct relay_request request = {
-        r->lease.lease, FORMAT(2 * REDIRECT_URL_MAX, "%s%s/", all->url, r->lease.name), path};
+    const struct relay_request request = {r->lease.lease,
+                                          FORMAT(RELAY_REQUEST_MAX, "%s%s/", all->url, r->lease.name), path};
 
     if (r->fd >= 0 && r->owes_reply)
         take_reply(r, 0, &(struct handler_reply){});

@@ -231,6 +231,8 @@ static void queue_notice(const struct notifications *n, struct receiver *r, stru
                     n->ctx->config->name, NAME_OF(r), dropped);
 }
 
+#define SENTENCE_SIZE ((size_t)2 * NOTICE_TEXT_MAX)
+
 /* @sentence follows the name of the lease. */
 static struct notice make_notice(const struct notifications *n, const struct statement_event *event,
                                  const char *sentence)
@@ -247,9 +249,9 @@ static struct notice make_notice(const struct notifications *n, const struct sta
 }
 
 static const char *describe_event(const struct notifications *n, const struct statement_event *event,
-                                  char ret[2 * NOTICE_TEXT_MAX])
+                                  char ret[SENTENCE_SIZE])
 {
-    return format_text(ret, 2 * NOTICE_TEXT_MAX, "%s reports %s%s: %s", n->ctx->config->member,
+    return format_text(ret, SENTENCE_SIZE, "%s reports %s%s: %s", n->ctx->config->member,
                        event->alarm ? "the alarm " : "", event->what, event->reason);
 }
 
@@ -258,7 +260,7 @@ void notifications_queue_note(struct notifications *n, const struct lease_comman
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     struct statement_event event = *given;
-    char sentence[2 * NOTICE_TEXT_MAX];
+    char sentence[SENTENCE_SIZE];
 
     if (n->count == 0)
         return;
@@ -290,7 +292,7 @@ static void queue_for_all(struct notifications *n, struct notice notice)
 
 void notifications_queue_alarm(struct notifications *n, const struct statement_event *event)
 {
-    queue_for_all(n, make_notice(n, event, describe_event(n, event, (char[2 * NOTICE_TEXT_MAX]){""})));
+    queue_for_all(n, make_notice(n, event, describe_event(n, event, (char[SENTENCE_SIZE]){""})));
 }
 
 void notifications_queue_state(struct notifications *n, const struct statement_event *event)
