@@ -47,11 +47,14 @@ VERBS = {
     "alarm ack": ["--reason", "test"],
     "release": ["--i-stopped-it", "--reason", "test"],
     "forget": ["--member", "m9"],
+    "drain": ["--reason", "test"],
+    "undrain": [],
+    "delete": ["--yes"],
     "replay": None,  # takes a trace, and no configuration: see tests/integration/test_replay.py
     "version": None,
 }
 OFFLINE = ("run", "replay", "version")  # need no database
-SYSTEMD_VERBS = {"enable", "disable"}  # see tests/fleet
+SYSTEMD_VERBS = {"enable", "disable", "web"}  # see tests/fleet
 
 
 def test_verb_table_matches_help():
@@ -159,13 +162,14 @@ def test_every_verb_fails_quickly_without_quorum(group):
     try:
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in database_verbs():
-            extra = ["--socket", str(member.node.socket)] if verb == "init" else []
+            is_admin = verb in ("init", "delete")
+            extra = ["--socket", str(member.node.socket)] if is_admin else []
             assert_fails_quickly(
                 member,
                 verb,
                 5,
                 UNREACHABLE,
-                "has no quorum, so it cannot tell who leads" if verb != "init" else "",
+                "" if is_admin else "has no quorum, so it cannot tell who leads",
                 *extra,
             )
     finally:

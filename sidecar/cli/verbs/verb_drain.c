@@ -216,10 +216,16 @@ int verb_drain(struct session *s)
     return o->json ? output_json(stdout, json_incref(result)) ?: r : r;
 }
 
+/* Without a database, this fails once, and not for each lease. */
+static int require_schema(struct session *s, struct site_lease *, void *)
+{
+    return session_require_current_schema(s);
+}
+
 int verb_undrain(struct session *s)
 {
     _cleanup_(drain_deinit) struct drain d = {.options = s->options};
-    int r = choose_leases(s, &d) ?: mark_all(&d, false);
+    int r = choose_leases(s, &d) ?: site_read(&d.site, require_schema, NULL) ?: mark_all(&d, false);
 
     if (r != CLI_OK || d.failed)
         return r ?: print_failed(&d, "still be drained");
