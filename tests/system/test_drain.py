@@ -92,6 +92,7 @@ def test_drained_leader_goes_on_until_it_has_moved(two_member_group):
     assert other.node.causal("SELECT * FROM galera_lease.drains WHERE lease = %s", group.lease) == ()
 
 
+@pytest.mark.any_server
 def test_drain_of_a_host_covers_the_commands_of_its_users(group, hosts):
     """Without root, a command's member has the name of its host and its uid."""
     user, other = hosts
@@ -113,6 +114,7 @@ def test_drain_of_a_host_covers_the_commands_of_its_users(group, hosts):
     assert finish(start(user, "echo", "user"))[:2] == (0, "user\n")
 
 
+@pytest.mark.any_server
 def test_drain_spares_a_host_whose_name_only_begins_alike(group):
     first, second = group.add(1, name="db"), group.add(2, name="db-2")
     group.init()
