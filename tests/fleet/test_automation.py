@@ -28,6 +28,7 @@ def test_json_has_the_plan_and_whether_it_changed(hosts):
     write(machine, drills.CONFIG, text + 'poll = "400ms";\nrenew = "400ms";\n')
     _, edited = run(machine, "enable")
     write(machine, drills.CONFIG, text)
+    assert run(machine, "enable")[1]["needs_restart"] == []
     assert sorted(edited["needs_restart"]) == ["poll", "renew"]
 
 

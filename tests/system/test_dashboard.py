@@ -16,6 +16,7 @@ from members.member_http import (
     status_code,
     wait_dashboard,
 )
+from members.member_steps import hook_script
 from members.sidecars import wait_for, wait_value
 
 TTL = 6.0
@@ -195,7 +196,9 @@ def test_history_is_read_only_while_viewed(group):
 def test_slow_read_delays_no_heartbeat(group):
     """The page's read hangs. Afterwards the page works, and its connection ends when the viewer has left."""
     m = add_http_member(group, 1)
+    m.options["notify"] = hook_script(m, "notify", f'touch "{m.dir}/$GALERA_LEASE_EVENT"')
     group.init().start().wait_leader(10)
+    wait_for("its notice, which also reads that view", (m.dir / "leader-changed").exists, 15)
     reads = (
         "SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND info LIKE '%.handovers %'"
     )

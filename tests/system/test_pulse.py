@@ -88,7 +88,8 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(running_group):
     other, successor = (m for m in running_group.members if m is not leader)
     wait_marked(running_group)
     root.query("CREATE OR REPLACE USER by_table@'%' IDENTIFIED BY 'secret'")
-    for name in "lease lease_and_epoch member member_detail request event schema_version schema_code".split():
+    tables = "lease lease_and_epoch member member_detail drain request event schema_version schema_code"
+    for name in tables.split():
         root.query(f"GRANT SELECT ON galera_lease.{name} TO by_table@'%'")
     root.query("GRANT SELECT ON galera_lease.epoch TO by_table@'%'")  # for the view lease_and_epoch
     root.query("GRANT EXECUTE ON galera_lease.* TO by_table@'%'")
