@@ -10,7 +10,7 @@ from database.installed_schema import drop_schema, revision_of
 from database.sql_session import Session
 from members import synced
 from members.check_report import FAIL, OK, CheckReport, use_sockets
-from members.member_steps import run_init, run_verb, start_follower, start_leader
+from members.member_steps import published_priority, run_init, run_verb, start_follower, start_leader
 from members.mixed_versions import install_release, use_release, use_this_build
 from members.sidecars import wait_for, wait_value
 
@@ -237,3 +237,40 @@ def test_previous_schema_serves_both_versions(group, lab):
     assert revision_of(new.node) > 23 and group.leader() is new
     assert not CheckReport(new).has_finding("WARN", "schema", "")
     assert "A database statement failed" not in new.log_text()
+
+
+@pytest.mark.parametrize("role", ["reader", "operator"])
+def test_verbs_work_with_a_role_of_the_release_after_the_upgrade(group, role):
+    """Such a role has grants only on the objects that the release knew."""
+    leader, follower = group.add(1), group.add(2)
+    install_release(leader)
+    account = f"old_{role}@localhost"
+    leader.node.query(f"CREATE OR REPLACE USER {account} IDENTIFIED BY 'secret'")
+    leader.node.query(f"GRANT galera_lease_{role} TO {account}")
+    leader.node.query(f"SET DEFAULT ROLE galera_lease_{role} FOR {account}")
+    run_init(leader)
+    assert "schema:" not in leader.cli("init", "--socket", str(leader.node.socket)).stdout
+    start_leader(leader)
+    start_follower(follower)
+    leader.node.query(
+        "INSERT INTO galera_lease.drain VALUES (%s, 'm2', UTC_TIMESTAMP(), 'x', 'new kernel')", group.lease
+    )
+    person = group.add(1, directory="person", user=f"old_{role}")
+    use_sockets(person)
+    person.write_config()
+    assert "new kernel" in person.cli("list").stdout
+    leader.cli("undrain", "m2")
+    wait_for("the standby", lambda: published_priority(follower)[0], 10)
+    assert "unknown" not in person.cli("list", "--long").stdout
+    verbs = [["list"], ["list", "--long"], ["history"], ["history", "--handovers"]]
+    if role == "operator":
+        verbs += [
+            ["switchover", "--to", "m2", "--after-job"],
+            ["hold", "--for", "1m", "--reason", "x"],
+            ["unhold"],
+        ]
+        verbs += [["stop", "--reason", "x"], ["start"]]
+    for words in verbs:
+        done = person.cli(*words)
+        assert (done.returncode, done.stderr) == (0, ""), done
+    leader.node.query(f"DROP USER {account}")

@@ -36,6 +36,7 @@ const char *const schema_previous_roles[SCHEMA_ROLES] = {SIDECAR, OPERATOR, READ
 static const struct role_grants {
     const char *role, *privileges;
     const char *const *objects;
+    bool is_added; /* since the last release. Without it, a verb that the role could run would fail now */
 } role_grants[] = {
     {READER, "SELECT ON",
      NAMES("lease_and_epoch", "lease", "member", "member_detail", "timer", "request", "event",
@@ -63,6 +64,11 @@ static const struct role_grants {
            "files_record_start", "files_report", "files_ask_restore", "selftest_triggers",
            "selftest_record")},
     {CONTROLLER, ON_PROCEDURE, NAMES("guard")},
+    {READER, "SELECT ON",
+     NAMES("drain", "drains", "run", "runs", "jobs", "command_mark", "command_leases", "shared_clock",
+           "node_backlog"),
+     .is_added = true},
+    {OPERATOR, ON_PROCEDURE, NAMES("pause_timers"), .is_added = true},
 };
 
 /* Only PXC has some of the routines. */
@@ -90,11 +96,12 @@ static const struct table *grants_of(const struct schema_work *w, const char *ro
 }
 
 /* Finds the next grant that an existing role lacks. @skip: how many of those to pass over. */
-static bool find_lost_grant(const struct schema_work *w, unsigned skip, char ret[static GRANT_SIZE])
+static bool find_lost_grant(const struct schema_work *w, bool with_added, unsigned skip,
+                            char ret[static GRANT_SIZE])
 {
     for (const struct role_grants *g = role_grants; g < role_grants + ARRAY_SIZE(role_grants); g++)
         for (const char *const *object = g->objects; grants_of(w, g->role) && *object; object++)
-            if (is_installed_on(w->sink->server, *object) &&
+            if ((with_added || !g->is_added) && is_installed_on(w->sink->server, *object) &&
                 !schema_grants_cover_statement(format_grant(ret, g, *object), grants_of(w, g->role)) &&
                 skip-- == 0)
                 return true;
@@ -103,7 +110,7 @@ static bool find_lost_grant(const struct schema_work *w, unsigned skip, char ret
 
 bool schema_previous_lacks_grants(const struct schema_work *w)
 {
-    return find_lost_grant(w, 0, (char[GRANT_SIZE]){""});
+    return find_lost_grant(w, !w->keeps_revision, 0, (char[GRANT_SIZE]){""});
 }
 
 int schema_previous_repair_grants(struct schema_work *w)
@@ -111,7 +118,7 @@ int schema_previous_repair_grants(struct schema_work *w)
     char sql[GRANT_SIZE];
     int r = 0;
 
-    for (unsigned done = 0; r == 0 && find_lost_grant(w, done, sql); done++) {
+    for (unsigned done = 0; r == 0 && find_lost_grant(w, !w->keeps_revision, done, sql); done++) {
         r = sink_run(w->sink, "the grants of the roles", sql);
         if (r == 0)
             schema_work_announce(w, "granted ", sql + strlen("GRANT "));
@@ -132,7 +139,8 @@ void schema_previous_print_grants(const struct sink *sink)
     fprintf(sink->file, "-- Only for a site that has the roles of an earlier version.\n%s",
             has_blocks ? "DELIMITER $$\n" : "");
     for (const struct role_grants *g = role_grants; g < role_grants + ARRAY_SIZE(role_grants); g++) {
-        if (!starts_with(g->privileges, "EXECUTE ") || !is_installed_on(sink->server, g->objects[0]))
+        if (!(g->is_added || starts_with(g->privileges, "EXECUTE ")) ||
+            !is_installed_on(sink->server, g->objects[0]))
             continue;
         fprintf(sink->file, has_blocks ? "IF %s THEN\n" : "SET @galera_lease_role = %s;\n",
                 ROLE_EXISTS(sink, g->role));
@@ -244,7 +252,7 @@ bool schema_previous_is_complete(const struct schema_work *w)
         if (part->file != SCHEMA_FILE_LOG && schema_previous_has_part(part, w->survey.code) &&
             lacks_part(&w->survey, part))
             return false;
-    return grants_of(w, SIDECAR) && !schema_previous_lacks_grants(w);
+    return grants_of(w, SIDECAR) && !find_lost_grant(w, false, 0, (char[GRANT_SIZE]){""});
 }
 
 /* ---------------------------------------------------------------- the migration */

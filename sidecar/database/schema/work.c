@@ -67,8 +67,7 @@ int schema_work_survey(struct schema_work *w)
 
     if (r != BLOCKING_OK)
         return sink_result(r);
-    w->parts_missing = schema_previous_lacks_grants(w);
-    w->parts_differ = w->needs_log_less = false;
+    w->parts_missing = w->parts_differ = w->needs_log_less = false;
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     SCHEMA_FOREACH_PART (part, w->sink->server) {
@@ -84,6 +83,7 @@ int schema_work_survey(struct schema_work *w)
     w->migrates = schema_migration_is_needed(w);
     w->is_previous = schema_previous_is_complete(w);
     w->keeps_revision = w->plan->keeps_revision && w->is_previous;
+    w->parts_missing |= schema_previous_lacks_grants(w);
     return 0;
 }
 

@@ -70,7 +70,7 @@ int schema_migration_drop_retired(struct schema_work *work);
 
 /* previous.c */
 bool schema_previous_is_complete(const struct schema_work *work);
-/* Has a role of an earlier release lost a grant, as in a restore? */
+/* Has a role of an earlier release lost a grant, as in a restore, or does it need a new one? */
 bool schema_previous_lacks_grants(const struct schema_work *work);
 /* Call once the schema is complete. */
 int schema_previous_repair_grants(struct schema_work *work);
