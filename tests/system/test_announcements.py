@@ -78,6 +78,7 @@ def test_each_change_of_leader_is_one_sentence(group, chat):
     assert len(chat.notices("leader-changed")) == 3 and chat.notices("outage") == []
 
 
+@pytest.mark.slice
 def test_outage_is_told_once_when_it_begins_and_ends(group, chat):
     first, *others = group.members
     start_leader(first)
@@ -95,6 +96,7 @@ def test_outage_is_told_once_when_it_begins_and_ends(group, chat):
     assert (len(chat.notices("outage")), len(chat.notices("outage-ended"))) == (1, 1)
 
 
+@pytest.mark.slice
 def test_lost_quorum_is_told_and_named_in_the_history(group, chat):
     group.start().wait_followers()
     chat.wait("leader-changed")

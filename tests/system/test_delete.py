@@ -68,6 +68,7 @@ def test_later_lease_of_that_name_repeats_no_epoch(group):
     assert new.status()["epoch"] == 3
 
 
+@pytest.mark.slice
 def test_lease_is_deleted_without_its_file(leases):
     gone, kept = leases.add("a", hosts=(1,)), leases.add("b", hosts=(1,))
     host = leases.hosts[1]

@@ -78,6 +78,7 @@ def test_database_refuses_the_claim_of_a_drained_member(two_member_group):
         )
 
 
+@pytest.mark.slice
 def test_drained_leader_goes_on_until_it_has_moved(two_member_group):
     group = two_member_group
     leader = group.leader()
@@ -115,6 +116,7 @@ def test_drain_of_a_host_covers_the_commands_of_its_users(group, hosts):
 
 
 @pytest.mark.any_server
+@pytest.mark.slice
 def test_drain_spares_a_host_whose_name_only_begins_alike(group):
     first, second = group.add(1, name="db"), group.add(2, name="db-2")
     group.init()
@@ -123,6 +125,7 @@ def test_drain_spares_a_host_whose_name_only_begins_alike(group):
     assert first.cli("drain", *REASON).returncode == 0 and group.leader() is second
 
 
+@pytest.mark.slice
 def test_drained_host_takes_no_key(hosts):
     one, two = hosts
     assert one.cli("drain", *REASON).returncode == 0

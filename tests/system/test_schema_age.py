@@ -239,7 +239,7 @@ def test_previous_schema_serves_both_versions(group, lab):
     assert "A database statement failed" not in new.log_text()
 
 
-@pytest.mark.parametrize("role", ["reader", "operator"])
+@pytest.mark.parametrize("role", [pytest.param("reader", marks=pytest.mark.slice), "operator"])
 def test_verbs_work_with_a_role_of_the_release_after_the_upgrade(group, role):
     """Such a role has grants only on the objects that the release knew."""
     leader, follower = group.add(1), group.add(2)

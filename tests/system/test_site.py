@@ -80,6 +80,7 @@ def test_bare_verbs_cover_all_leases(three, tmp_path):
         assert "which lease?" in host.cli(*words, code=2).stderr
 
 
+@pytest.mark.slice
 def test_dead_host_is_one_finding_and_one_forget(three):
     host = three.hosts[0]
     kill_sidecars(three, 2)
@@ -102,6 +103,7 @@ def test_dead_host_is_one_finding_and_one_forget(three):
     assert f"but not for: {', '.join(names(three)[1:])}\n" in done.stderr
 
 
+@pytest.mark.slice
 def test_requests_for_all_skip_the_leases_that_need_none(three):
     host, (a, b, stopped) = three.hosts[1], three.groups
     three.add("cron", command_user="root")
@@ -139,6 +141,7 @@ def test_drill_of_all_leases(three):
     assert [group.leader().status()["epoch"] for group in three.groups[:2]] == [4, 4]
 
 
+@pytest.mark.slice
 def test_colleague_needs_only_a_login(three, tmp_path):
     host = three.hosts[1]
     add_account(host.node, "reader", "colleague")
@@ -161,6 +164,7 @@ def test_colleague_needs_only_a_login(three, tmp_path):
     assert "Access denied" in denied and "print-sql" not in denied
 
 
+@pytest.mark.slice
 def test_faulty_lease_hides_no_other(three):
     host, (a, _, c) = three.hosts[0], three.groups
     (host.etc / "broken.conf").write_text("name =\n")

@@ -74,6 +74,7 @@ def test_each_lease_has_its_routes_and_later_ones_appear(leases, two):
     ]
 
 
+@pytest.mark.slice
 def test_leader_route_says_no_before_the_fence_of_a_hung_sidecar(two):
     host, a, b = two
     leader = a.members[0]
@@ -89,6 +90,7 @@ def test_leader_route_says_no_before_the_fence_of_a_hung_sidecar(two):
     assert last_yes_ns < int(leader.ticks.read_text().splitlines()[-1].split()[0])  # its controller still ran
 
 
+@pytest.mark.slice
 def test_late_answer_of_a_relay_is_not_used(two):
     host, a, b = two
     relay = child(a.members[0].process.pid, "galera-lease-relay")
@@ -120,6 +122,7 @@ def test_route_never_answers_for_another_lease(two):
     (host.etc / "copy.conf").unlink()
 
 
+@pytest.mark.slice
 def test_processes_that_read_requests_have_no_privileges_and_come_back(two):
     host, a, _ = two
     sidecar = a.members[0]
@@ -139,6 +142,7 @@ def test_processes_that_read_requests_have_no_privileges_and_come_back(two):
     wait_code(host, a, "follower", 200)
 
 
+@pytest.mark.slice
 def test_tls_and_mistakes(leases, tmp_path):
     host, cert, key = leases.hosts[0], tmp_path / "web.pem", tmp_path / "web.key"
     leases.lab.authority.issue(cert, key, "web", address=host.node.address)
