@@ -85,7 +85,10 @@ def test_fence_beside_a_frozen_sidecar_says_no(leader):
 def test_file_outlasts_no_sidecar_and_no_boot(leader):
     """A copy of run_dir is what a boot leaves on a disk, if the pid and the clock fit again."""
     run(leader, "hold --for 1m --reason test")
-    leader.options["run_dir"] = str(shutil.copytree(leader.run, leader.dir / "copy", symlinks=True))
+    socket = shutil.ignore_patterns("web")
+    leader.options["run_dir"] = str(
+        shutil.copytree(leader.run, leader.dir / "copy", symlinks=True, ignore=socket)
+    )
     leader.write_config()
     assert not leads(leader)
     del leader.options["run_dir"]

@@ -273,7 +273,8 @@ def assert_alerts(state, members, file):
         for name, value in re.findall(r"^(galera_lease_.*) (\S+)$", fetch(member, "/metrics").body, re.M):
             labelled = name.replace("{", f'{{instance="{member.name}",', 1)
             series.append({"series": labelled, "values": " ".join([value] * 11)})
-    firing = f'ALERTS{{alertstate="firing",alertname!~"GaleraLease({"|".join(state.ignored)})"}}'
+    ignored = "|".join([*state.ignored, "Failover"])  # that tells how the state was reached
+    firing = f'ALERTS{{alertstate="firing",alertname!~"GaleraLease({ignored})"}}'
     expected = [{"labels": f'{{alertname="GaleraLease{a}"}}', "value": 1} for a in state.alerts.split()]
     query = {"expr": f"group by (alertname) ({firing})", "eval_time": "10m", "exp_samples": expected}
     test = {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
