@@ -241,8 +241,12 @@ static void collect_batch(const struct collect_login logins[], struct check_fact
 
     if (db)
         query_setup(db, &facts->database);
-    for (size_t i = 0; db && i < size; i++)
+    for (size_t i = 0; db && i < size; i++) {
+        struct unreadable_list *outer = unreadable_keep_notes(&facts[batch[i]].unreadable);
+
         config_follow(logins[batch[i]].config, db);
+        unreadable_keep_notes(outer);
+    }
     for (size_t i = 0; i < size; i++) {
         if (size > 1)
             advice_set_config(logins[batch[i]].config->file);
