@@ -206,6 +206,10 @@ def random_history(rng):
     return events[rng.randrange(5) :]
 
 
+# What the verbs read since the release. Each role but the controllers' includes that of a reader.
+NEWLY_READ = set("drain drains run runs jobs command_mark command_leases shared_clock node_backlog".split())
+
+
 @pytest.mark.ci
 def test_upgrade_keeps_rows_and_privileges(group, lab):
     member = group.add(1)
@@ -243,7 +247,10 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     assert len(before["handovers"]) > 200
     for role in roles:
         kept = {grant for grant in before.pop(role) if not RETIRED.search(str(grant))}
-        assert kept <= after[role] and all("EXECUTE" in grant for (grant,) in after[role] - kept), role
+        added = {
+            re.search(r"\.`?(\w+|\*)", grant)[1] for (grant,) in after[role] - kept if "EXECUTE" not in grant
+        }
+        assert kept <= after[role] and added == (NEWLY_READ if role != "controller" else set()), role
     for name, rows in before.items():
         kept = [
             row for row in after[name] if not re.search("`(dump_mark|next_\\w+|noted_at|paused_until)`", row)
