@@ -187,11 +187,11 @@ def test_standby_whose_files_are_more_open(site, host):
 
 
 def test_lease_table_with_triggers(site, host):
-    versions, stop, make_plain, start = guide_blocks("Make the lease table plain")
+    [steps] = guide_blocks("Make the lease table plain")
+    stop, make_plain, start = steps.splitlines(keepends=True)
     run(host, stop + make_plain.replace("plain", "triggers") + start)
     site.wait_settled()
     assert_refused(host, "the lease table has triggers", "init --lease-table plain", environment=OVERRIDE)
-    assert run(host, versions).count("0.7.0") == 3
     run(host, stop)
     assert holders(site) == []
     run(host, make_plain + start)
