@@ -24,6 +24,21 @@
  *   F8  a member stores only under its own epoch, while that is the newest
  *   F9  after failed starts a correction runs soon, on the newest state; no good start has the typo
  *   CORE an assertion inside the core
+ *
+ * The limit of L1 and L6 is the promised time of a failover, plus the delays of R17. No limit uses the state
+ * of a core. Every seed ends with the loss of the leader's host, and L4 then allows no delay.
+ *
+ * The exceptions:
+ *
+ *   S1  counts only controllers that a sidecar has started or adopted. A clone also gets the time of a fence.
+ *   S2  allows an old epoch if the later ones were lost, and this member never saw them. After healing it
+ *       allows none that another running member has used. A controller that a person restarts under a retired
+ *       lease keeps its epoch (R14).
+ *   F2  skips a start during which the database was edited or lost commits.
+ *   F4  assumes that a host notices when the database loses its snapshot. It cannot if the loss comes after
+ *       its last read or before it has saved its record, takes a whole synced path, or is hidden by an old
+ *       head that is written again.
+ *   L1  has no limit while a damaged head has a higher epoch than the lease: that needs `init --restored`.
  */
 #include "profile.h"
 #include "world.h"
