@@ -399,9 +399,11 @@ bool successor_await_candidate(struct session *s, const struct lease_row *row)
     if (blocking_has_failed(s->db))
         return !o->all;
     /* Watch the heartbeats once, so that the warning can give each live member's reason. */
-    if (!has_successor(&listing, o, OCCASION_AT_ONCE) && !o->to_member &&
-        freshness_watch(s->db, s->limit_ns / 4) && !read_listing(s, &members, &listing))
-        return !o->all;
+    if (!has_successor(&listing, o, OCCASION_AT_ONCE) && !o->to_member) {
+        freshness_watch(s->db, s->limit_ns / 4); /* it may see a heartbeat without a wait */
+        if (!read_listing(s, &members, &listing))
+            return !o->all;
+    }
     if (has_successor(&listing, o, OCCASION_AT_ONCE) || o->to_member)
         return true;
     /* Warn only if the leader is seen. In a write stall all members look silent. */

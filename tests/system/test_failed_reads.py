@@ -439,6 +439,19 @@ def test_init_waits_for_a_locked_table(group):
         assert "--accept-cluster" in init.result().stderr and s.effect() == ((OTHER_CLUSTER,),)
 
 
+@pytest.mark.slice
+def test_step_down_warns_if_a_heartbeat_comes_between_two_reads(group):
+    """The verb has no sightings, so the first read cannot tell whether the leader is alive."""
+    with Scene(group) as s:
+        alone(s)
+        config = s.member.config
+        config.write_text(config.read_text().replace(str(s.member.run), f"{s.member.run}-unused"))
+        reads = s.run("step-down").reads("statement")
+        members = next(read for read in reads if read.text.startswith("SELECT m.name, "))
+        late = s.run("step-down", LATE_STATEMENT=f"{members.key} 1200")
+        assert late.code == 0 and "no other member can lead now" in late.output, late.output
+
+
 @pytest.mark.parametrize(
     "row", rows(IN_DEFAULT) + rows(IN_CI, marks=pytest.mark.ci) + rows(IN_SLICE, marks=pytest.mark.slice)
 )

@@ -4,6 +4,7 @@
  *
  *     FAILING_STATEMENT="KEY N ERROR"   the Nth statement with that key gets ERROR from the server; 0: each
  *     FAILING_FILE=PATH                 each attempt to open or find that file gets EIO
+ *     LATE_STATEMENT="KEY MS"           each statement with that key is sent so much later
  */
 #undef _FORTIFY_SOURCE
 #undef _FILE_OFFSET_BITS /* it would rename the functions */
@@ -25,15 +26,19 @@
 #define REAL(function) ((typeof(&(function)))dlsym(RTLD_NEXT, #function))
 
 static int log_fd = -1;
-static unsigned long failing_key, failing_turn, failing_error;
+static unsigned long failing_key, failing_turn, failing_error, late_key, late_ms;
 
 [[gnu::constructor]] static void start(void)
 {
-    char *text = getenv("FAILING_STATEMENT");
+    char *text = getenv("FAILING_STATEMENT"), *late = getenv("LATE_STATEMENT");
 
     unsetenv("LD_PRELOAD"); /* not for hooks and systemctl */
     log_fd = openat(AT_FDCWD, getenv("READS_LOG") ?: "", O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC,
                     0600);
+    if (late) {
+        late_key = strtoul(late, &late, 10);
+        late_ms = strtoul(late, &late, 10);
+    }
     if (!text)
         return;
     failing_key = strtoul(text, &text, 10);
@@ -59,6 +64,8 @@ int mysql_real_query(MYSQL *mysql, const char *q, unsigned long length)
     char refusal[128];
 
     dprintf(log_fd, "statement %d %u %.200s%c", fails, key_of(q), q, 0);
+    if (key_of(q) == late_key)
+        usleep((useconds_t)late_ms * 1000);
     if (fails && failing_error == CR_SERVER_LOST)
         shutdown(REAL(mysql_get_socket)(mysql), SHUT_RDWR);
     if (!fails || failing_error == CR_SERVER_LOST)
