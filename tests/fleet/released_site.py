@@ -43,6 +43,7 @@ INSTALL_OLDER, OLDER_SCHEMA = guide_blocks("Downgrade")
 GIVE_ROLE, TAKE_EXECUTE = re.findall(
     r"(?s)```sql\n(.*?)```", page_section("docs/guides/upgrade.md", "Downgrade")
 )
+[DROP_ROLES] = re.findall(r"(?s)```sql\n(.*?)```", page_section("docs/guides/upgrade.md", "The roles of"))
 
 
 def sql(machine, text):
@@ -68,9 +69,10 @@ def logged(hosts, name):
     return {line for machine in hosts.machines for line in lines(machine, f"{LOGS}/{name}")}
 
 
-def wait_follower(machine):
+def wait_follower(machine, lease="cmon"):
     follows = re.compile(rf"(?m)^f .* {machine.name} .*Accepting heartbeats")
-    wait_for("its f", lambda: follows.search(machine.run("galera-lease list", check=False).stdout), 60, 0.5)
+    listing = f"galera-lease list --lease {lease}"
+    wait_for("its f", lambda: follows.search(machine.run(listing, check=False).stdout), 60, 0.5)
 
 
 def wait_job(leader):

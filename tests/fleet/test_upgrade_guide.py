@@ -9,6 +9,7 @@ from cmon_hosts import controller_pid
 from released_site import (
     CHECK_CONFIG,
     CONFINE,
+    DROP_ROLES,
     ENABLE,
     GIVE_ROLE,
     INIT,
@@ -30,6 +31,7 @@ from released_site import (
     wait_check,
     wait_follower,
 )
+from steps import wait_for, write
 
 pytestmark = [pytest.mark.slice, pytest.mark.trixie]
 
@@ -113,6 +115,116 @@ def test_files_address_and_guard_survive_the_upgrade(site):
     assert {len(line.split()[2:]) for line in lines(third, f"{LOGS}/arp")} == {1}, "two holders, or none"
     assert "ALARM" not in run(third, "galera-lease list\n")
     assert_fails_over(site)
+    site.assert_exclusive()
+
+
+PERIOD_S = 10
+TIMER = {
+    "etc/systemd/system/report.timer": f"[Timer]\nOnCalendar=*:*:0/{PERIOD_S}\nAccuracySec=1ms\n"
+    "Persistent=true\n",
+    "etc/systemd/system/report.service": "[Service]\nType=oneshot\n"
+    f"ExecStart=/bin/sh -c 'date +%%s >>/{LOGS}/reports'\n",
+    f"{LOGS}/reports": "",
+}
+OPERATOR = """CREATE USER alice@'%' IDENTIFIED BY 'horse'; GRANT galera_lease_operator TO alice@'%';
+    SET DEFAULT ROLE galera_lease_operator FOR alice@'%'"""
+OWN_GRANTS = """GRANT SELECT, EXECUTE ON galera_lease.* TO alice@'%'; SET DEFAULT ROLE NONE FOR alice@'%';
+    GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobs@localhost;
+    SET DEFAULT ROLE NONE FOR jobs@localhost"""
+
+
+@pytest.fixture
+def two_leases(site):
+    """The last release also runs the timer `report`, and the user `worker` has the operators' role."""
+    first, *others = site.machines
+    try:
+        for machine in site.machines:
+            for path, text in TIMER.items():
+                write(machine, path, text)
+            machine.run("systemctl daemon-reload")
+        first.run("galera-lease enable --lease report --unit report.timer")
+        for machine in others:
+            machine.run(f"scp -p {first.address}:/etc/galera-lease/report.conf /etc/galera-lease/")
+            machine.run("galera-lease enable --lease report")
+            wait_follower(machine, "report")
+        sql(first, OPERATOR)
+        first.run(
+            "cd /var/tmp; echo horse | install -m 600 -o worker /dev/stdin password; "
+            """sed 's|^user = .*|user = "alice";|; s|/etc/galera-lease/password|/var/tmp/password|' """
+            "/etc/galera-lease/cmon.conf >alice.conf"
+        )
+        yield site
+    finally:
+        for machine in reversed(site.machines):
+            print(machine.run("journalctl -q -n 40 -u galera-lease@report").stdout)
+            machine.run("galera-lease disable --lease report; systemctl stop report.timer", check=False)
+            machine.run("rm -rf /{etc,usr/lib}/systemd/system/report.* /etc/galera-lease/report.conf")
+        sql(first, "DROP USER IF EXISTS alice@'%'")
+
+
+def run_for(lease, machine, block):
+    """As the guide says for several leases."""
+    block = re.sub(r"(?m)^galera-lease .*", rf"\g<0> --lease {lease}", block.replace("@app", f"@{lease}"))
+    return run(machine, block)
+
+
+def as_operator(machine, words):
+    return machine.run(f"runuser -u worker -- galera-lease {words} --config /var/tmp/alice.conf").stdout
+
+
+def assert_operator_steers(machine):
+    assert "Acting as leader" in as_operator(machine, "list")
+    as_operator(machine, "hold --for 1m --reason trial")
+    as_operator(machine, "unhold")
+    assert "alice@" in as_operator(machine, "history")
+
+
+def wait_report(machine):
+    before = len(lines(machine, f"{LOGS}/reports"))
+    wait_for("a run of the timer", lambda: lines(machine, f"{LOGS}/reports")[before:], 3 * PERIOD_S)
+
+
+def test_two_leases_with_a_timer_and_an_operator_of_the_old_role(two_leases):
+    site, (first, second, third), leases = two_leases, two_leases.machines, ("cmon", "report")
+    wait_report(first)
+    assert_operator_steers(first)
+    starts = len(activity.spans(site.machines))
+
+    site.on_all(lambda machine: run(machine, INSTALL))
+    for lease in leases:
+        for machine in site.machines:
+            assert "no mistakes found" in run_for(lease, machine, CHECK_CONFIG)
+        for machine in second, third:
+            run_for(lease, machine, RESTART)
+            wait_follower(machine, lease)
+        assert_operator_steers(first)
+        run_for(lease, first, MOVE)
+        wait_follower(first, lease)
+        for machine in site.machines:
+            run_for(lease, machine, ENABLE)
+    assert_moved(site, first, second)
+    wait_report(second)
+    assert "lease cmon is ready" in run_for("cmon", first, INIT)
+    assert_operator_steers(first)
+    run_for("cmon", first, CONFINE.replace("app", ",".join(leases)))
+    for machine in site.machines:
+        assert "WARN" not in wait_check(machine)
+    assert_operator_steers(first)
+    wait_report(second)
+
+    assert_moved(site, second, second)
+    assert len(activity.spans(site.machines)) == starts + 1
+    assert set(re.findall(r"ERROR (\d+)", " ".join(logged(site, "errors")))) <= {"1213"}
+    periods = sorted(int(at) // PERIOD_S for m in site.machines for at in lines(m, f"{LOGS}/reports"))
+    assert periods == list(range(periods[0], periods[-1] + 1)), "a run is missing or double"
+    assert sql(first, "SELECT member, outcome FROM galera_lease.jobs") == [second.name, "good"]
+
+    sql(first, OWN_GRANTS)
+    run_script(first, DROP_ROLES)
+    run_for("cmon", first, INIT)
+    as_operator(first, f"switchover --to {third.name}")
+    assert_moved(site, second, third)
+    first.run("galera-lease drill --all --yes", timeout=600)
     site.assert_exclusive()
 
 
