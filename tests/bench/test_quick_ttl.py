@@ -3,6 +3,7 @@
 tests/fleet/bench_pacemaker.py has the loss of a host with a node."""
 
 import contextlib
+import functools
 import time
 
 import pytest
@@ -10,6 +11,7 @@ from cluster.lab import DEFAULT_TIMEOUTS
 from cluster.service_network import V4, ServiceNetwork
 from cluster.topology import bare_hosts
 from contenders import EtcdLock, GaleraLease, QuickGaleraLease, heal_host, running
+from faults.db_faults import input_dropped
 from measure import rates_at_rest
 from members.quick_steps import seconds_to_next_start
 from members.sidecars import Raw
@@ -53,6 +55,24 @@ def test_failover_time_without_a_node(kind, lab, tmp_path_factory):
             row(f"{what}: next controller starts after", found, "s", kind.label, kind.product)
             return
         row_with_aim(f"{what}: next controller starts after", found, "s", AIMS[kind], kind.label)
+        report_overlaps(what, contender)
+
+
+@pytest.mark.parametrize("has_node", [False, True], ids=["bare", "node"])
+def test_failover_time_if_the_leader_only_stops_receiving(has_node, lab, tmp_path_factory):
+    what, found = f"host with{'' if has_node else 'out'} a node stops receiving", []
+    with contextlib.ExitStack() as stack:
+        hosts = None if has_node else stack.enter_context(bare_hosts(lab, 3))
+        contender = stack.enter_context(running(QuickGaleraLease, lab, tmp_path_factory, hosts))
+        for _ in range(RUNS):
+            time.sleep(TTL_S / 2)
+            sleep_random_phase(TTL_S)
+            leader = contender.observer.spans()[-1].member
+            with lab.galera_timeouts(DEFAULT_TIMEOUTS), contextlib.ExitStack() as faults:
+                fault = functools.partial(faults.enter_context, input_dropped(contender.host(leader)))
+                found.append(seconds_to_next_start(contender, fault, 6 * TTL_S))
+            heal_host(contender, leader)
+        row(f"{what}: next controller starts after", found, "s", contender.label)
         report_overlaps(what, contender)
 
 
