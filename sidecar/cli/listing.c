@@ -354,8 +354,17 @@ static const char *format_time(uint64_t ms, char ret[FORMAT_TIME_SIZE])
     return ret;
 }
 
-static void print_jobs(const struct jobs *jobs, FILE *f)
+static bool is_not_seen(const struct listing *l, const char *name)
 {
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
+        if (strcmp(m->member.name, name) == 0)
+            return listing_state_char(l, m) == '-';
+    return false;
+}
+
+static void print_jobs(const struct listing *l, FILE *f)
+{
+    const struct jobs *jobs = &l->facts->summary->jobs;
     char text[RUN_TEXT_SIZE], at[FORMAT_TIME_SIZE];
 
     for (const struct job *job = jobs->list; job < jobs->list + jobs->count; job++) {
@@ -363,7 +372,11 @@ static void print_jobs(const struct jobs *jobs, FILE *f)
         if (job->last.outcome != RUN_RUNNING)
             fprintf(f, " began on %s at %s (UTC), and %s.", job->last.member,
                     format_time(job->last.started_ms, at), run_describe(&job->last, text));
-        if (job->running_on[0])
+        if (job->running_on[0] && is_not_seen(l, job->running_on))
+            fprintf(f, "%s began on %s at %s (UTC), but that member is not seen.",
+                    job->last.outcome != RUN_RUNNING ? " The next run" : "", job->running_on,
+                    format_time(job->running_since_ms, at));
+        else if (job->running_on[0])
             fprintf(f, "%s runs on %s since %s (UTC).", job->last.outcome != RUN_RUNNING ? " It" : "",
                     job->running_on, format_time(job->running_since_ms, at));
         else if (job->next_ms != 0)
@@ -388,7 +401,7 @@ void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
         fprintf(f, "       the busiest file is %s\n", l->facts->files->busiest);
     if (l->facts->summary->is_for_commands)
         fprintf(f, "This lease is for commands. Only those that run or wait are listed.\n");
-    print_jobs(&l->facts->summary->jobs, f);
+    print_jobs(l, f);
     print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);

@@ -232,6 +232,22 @@ static void test_notices_show_hold_and_alarms(void **state)
     free(text);
 }
 
+static void test_job_of_a_silent_member_is_not_said_to_run(void **state)
+{
+    static const struct lease_summary summary = {
+        .jobs = {.count = 2,
+                 .list = {{.last.job = "lost", .running_on = "node1", .running_since_ms = 1000},
+                          {.last.job = "live", .running_on = "n2", .running_since_ms = 1000}}}};
+    const struct listing l = make_listing(irregular_members, 2, &summary, &no_rows);
+    FILE *f = fmemopen(out, sizeof out, "w");
+
+    (void)state;
+    listing_print_notices(&l, false, f);
+    fclose(f);
+    assert_non_null(strstr(out, "lost began on node1 at 1970-01-01 00:00:01 (UTC), but that member is not"));
+    assert_non_null(strstr(out, "live runs on n2 since"));
+}
+
 /* The fields that scripts read do not change: the role, the sign and the comment. */
 static void test_starting_leader_keeps_its_json_fields(void **state)
 {
@@ -315,6 +331,7 @@ int cli_list(void)
         cmocka_unit_test(test_empty_list_prints_total),
         cmocka_unit_test(test_free_row_has_no_leader),
         cmocka_unit_test(test_notices_show_hold_and_alarms),
+        cmocka_unit_test(test_job_of_a_silent_member_is_not_said_to_run),
         cmocka_unit_test(test_json_has_members_hold_and_alarms),
         cmocka_unit_test(test_json_fails_on_full_disk),
         cmocka_unit_test(test_starting_leader_keeps_its_json_fields),
