@@ -48,7 +48,9 @@ def test_worker_stays_on_its_host(install, minutes):
 @pytest.mark.parametrize("life_s, options", [(2, "--recycles"), (6, "")], ids=["too-soon", "no-option"])
 def test_other_clean_exits_are_crashes(install, life_s, options):
     lease = install(unit(f"short{life_s}", life_s, options))
-    lease.enable()
+    done = lease.enable(check=False)
+    # The exit after 6 s may come after `enable` has seen a good start.
+    assert "start has failed" in done.stderr or (life_s == 6 and done.returncode == 0), done
     wait_for("a crash", lambda: "crashed" in history(lease), 20, 1)
     if not options:
         assert "controller_recycles" in str(lease.wait_warning(lease.first, "crash-loop", 90))
