@@ -62,9 +62,9 @@ def test_one_host_passes_and_check_remembers_it(group, begin_drill):
 @pytest.mark.mariadb_only("several nodes")
 def test_each_host_passes_and_check_stays_ok(group, begin_drill):
     first, second = add(group, 2)
-    use_sockets(first)
-    with_pid_file(first)
-    with_pid_file(second)
+    for member in first, second:  # the first one's init grants nothing to an account for TCP
+        use_sockets(member)
+        with_pid_file(member)
     start(group)
     assert not settled_report(first).problems() and "fence and check on m1, m2" in run(first, "check")
     assert "Drill passed.\nm1 leads, as before." in begin_drill("--force-stop --yes").output(0)
