@@ -57,12 +57,13 @@ def set_schema_version(lab):
 
 @pytest.fixture
 def slow_claims(group):
-    """Yields a function that delays every claim of the group's lease in the database."""
+    """Yields a function that delays every claim of the group's lease in the database. The delay is half of
+    a write's time-out at a ttl of 6 s."""
     node = group.lab.nodes[0]
     yield lambda: node.query(
         "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease "
         f"FOR EACH ROW IF NEW.name = '{group.lease}' AND OLD.state = 'free' "
-        "AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF"
+        "AND NEW.state = 'held' THEN DO SLEEP(0.7); END IF"
     )
     group.end()
     node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
