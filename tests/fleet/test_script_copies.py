@@ -150,7 +150,8 @@ def test_memcached_changes_its_user_and_moves(hosts, install):
     cache.settle()
     assert second.run("stat -c %U /run/cache").stdout == "cache\n"
     second.run(start)
-    wait_for("the copy's end", lambda: cache.alarm_count() == 1 and not cache.daemons(second), LIMIT_S)
+    # If the search finds it before the check hook does, each raises the alarm.
+    wait_for("the copy's end", lambda: cache.alarm_count() > 0 and not cache.daemons(second), LIMIT_S)
     time.sleep(11)  # R4: for one ttl, a host that has returned takes no free lease
     cache.move_to(second)
     assert cache.settle()[0] is second
