@@ -135,6 +135,10 @@ class Guest:
         self.copy_in(HOOK_DIR / "process", "/opt/hooks/process")
         for module in MODULES:
             self.copy_in(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
+        # The HTTP process loads this library itself, so ldd does not list it.
+        loaded = subprocess.check_output(["/sbin/ldconfig", "-p"], text=True)
+        http = re.search(r"/\S+/libmicrohttpd\.so\.12$", loaded, re.M)[0]
+        self.copy_program_in(http, http)
         self.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
 
     def copy_in(self, source, path):
