@@ -245,12 +245,13 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     after = state()
     drop_schema(member.node)
     assert len(before["handovers"]) > 200
+    shown_as_readers = roles[:1] if lab.standalone else roles[:3]  # MySQL does not list inherited grants
     for role in roles:
         kept = {grant for grant in before.pop(role) if not RETIRED.search(str(grant))}
         added = {
             re.search(r"\.`?(\w+|\*)", grant)[1] for (grant,) in after[role] - kept if "EXECUTE" not in grant
         }
-        assert kept <= after[role] and added == (NEWLY_READ if role != "controller" else set()), role
+        assert kept <= after[role] and added == (NEWLY_READ if role in shown_as_readers else set()), role
     for name, rows in before.items():
         kept = [
             row for row in after[name] if not re.search("`(dump_mark|next_\\w+|noted_at|paused_until)`", row)
