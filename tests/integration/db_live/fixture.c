@@ -98,7 +98,8 @@ static bool start_server(const char *options)
             break;
         poll(NULL, 0, 100);
     }
-    print_error("the database did not start, see %s/err: %u %s\n", directory, error.error, error.text);
+    print_error("the database did not start: %u %s. The end of its log:\n", error.error, error.text);
+    waitpid(spawn(FORMAT(256, "cd %s && tail out err >&2", directory)), &status, 0);
     server_pid = 0;
     return false;
 }
