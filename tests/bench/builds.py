@@ -17,6 +17,11 @@ CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.0
 BY_PROCEDURE = Tolerance(1.5)  # the last release writes the tables itself, with no test of access
 
 
+def statements_with_commits(members):
+    """A COMMIT follows the call of each write: of 2 renewals a second, and of each heartbeat, every 2 s."""
+    return Tolerance(slack=2 + members / 2)
+
+
 class Figure(NamedTuple):
     what: str
     unit: str

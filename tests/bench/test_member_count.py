@@ -13,7 +13,7 @@ import re
 import time
 
 import pytest
-from builds import BY_PROCEDURE, COUNT, CPU, Figure, compare
+from builds import BY_PROCEDURE, COUNT, CPU, Figure, compare, statements_with_commits
 from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead, rates_at_rest
 from members.sidecars import TICKER, boottime_ns
 from observers.bench_table import IDLE_S, RUNS, SHORT, TTL_S, row
@@ -205,7 +205,7 @@ def test_cost_of_many_members_against_release(lab, tmp_path):
         yield Figure(f"{what}: CPU of a sidecar, with its hooks", "% of a core", CPU), sidecars / count
         node_cpu = Figure(f"{what}: CPU of a database node", "% of a core", BY_PROCEDURE)
         yield node_cpu, servers / len(lab.nodes)
-        yield Figure(f"{what}: statements", "/s", COUNT), statements
+        yield Figure(f"{what}: statements", "/s", statements_with_commits(count)), statements
         yield Figure(f"{what}: replicated", "bytes/s", COUNT), replicated
 
     compare(lab, tmp_path, measure, count=count)

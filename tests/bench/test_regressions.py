@@ -7,6 +7,7 @@ import time
 
 import pytest
 from builds import BY_PROCEDURE, COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
+from builds import statements_with_commits
 from database.accounts import access_sql
 from database.claims import claim
 from database.lease_row import wait_marked
@@ -24,7 +25,7 @@ pytestmark = pytest.mark.alone
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", BY_PROCEDURE)
-STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 15)
+STATEMENTS = Figure("at rest: statements of all three members", "/s", statements_with_commits(3), 15)
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
@@ -37,9 +38,10 @@ SCRIPTS_CPU = {
     for count in (0, 5000)
 }
 
-RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance())
+# The column dump_mark has one byte, and Galera pads a write set to a multiple of 8.
+RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance(slack=8))
 
-SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
+SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", STATEMENTS.tolerance)
 SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
 SYNC_CPU, SYNC_PRIVATE = (
     [Figure(f"at rest with files: {what} of {who}", unit, tolerance) for who in ("the leader", "a follower")]
