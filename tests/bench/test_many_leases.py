@@ -1,4 +1,5 @@
-"""`list` and `check` with 30 leases, against the same verbs with one."""
+"""`list` and `check` for 30 leases, against the same verbs for one of them. All 90 sidecars run in both
+cases: their load slows each verb, by a factor that depends on the machine."""
 
 import json
 import subprocess
@@ -23,29 +24,20 @@ print(json.dumps(statistics.median(once() for _ in range(int(sys.argv[1])))))
 """
 
 
-def median_ms(host, runs, verb):
-    command = [*host.inside, "/usr/bin/python3", "-c", STOPWATCH, str(runs), BINARY, verb]
+def median_ms(host, runs, *words):
+    command = [*host.inside, "/usr/bin/python3", "-c", STOPWATCH, str(1 if SHORT else runs), BINARY, *words]
     return json.loads(subprocess.check_output(command))
-
-
-def start(leases, numbers):
-    options = {"ttl": "20s", "check_interval": "5s", "controller_command": "/bin/sleep infinity"}
-    leases.start(*(leases.add(f"s{number}", **options) for number in numbers))
-
-
-def measure(host):
-    return {verb: median_ms(host, 1 if SHORT else runs, verb) for verb, (runs, _) in VERBS.items()}
 
 
 def test_verbs_with_many_leases(leases):
     host, stalls = leases.hosts[0], "SELECT * FROM galera_lease.event WHERE what = 'stalled'"
-    start(leases, [0])
-    with_one, earlier_stalls = measure(host), host.node.query(stalls)  # of other benches on this cluster
-    start(leases, range(1, COUNT))
-    for verb, took_ms in measure(host).items():
-        row(f"verb {verb}, with 1 lease", [with_one[verb]], "ms")
-        row(f"verb {verb}, with {COUNT} leases", [took_ms], "ms")
-        row_with_limit(
-            f"verb {verb}, {COUNT} leases against 1", [took_ms / with_one[verb]], "x", VERBS[verb][1]
-        )
+    options = {"ttl": "20s", "check_interval": "5s", "controller_command": "/bin/sleep infinity"}
+    added = [leases.add(f"s{number}", **options) for number in range(COUNT)]
+    earlier_stalls = host.node.query(stalls)  # of other benches on this cluster
+    leases.start(*added)
+    for verb, (runs, limit) in VERBS.items():
+        one_ms, all_ms = median_ms(host, runs, verb, "--lease", added[0].lease), median_ms(host, runs, verb)
+        row(f"verb {verb}, for 1 lease of {COUNT}", [one_ms], "ms")
+        row(f"verb {verb}, for all {COUNT} leases", [all_ms], "ms")
+        row_with_limit(f"verb {verb}, {COUNT} leases against 1", [all_ms / one_ms], "x", limit)
     assert host.node.query(stalls) == earlier_stalls
