@@ -111,8 +111,10 @@ def test_renewal_against_release(lab, tmp_path):
         session("USE galera_lease", "DELETE FROM lease", "INSERT INTO lease SET name = 'cmon', ttl_ms = 6000")
         session(access_sql("root", "cmon"))  # the release has no such table
         assert claim(session, "cmon", 1, "node1") == session("CALL galera_lease.log_less(FALSE)") == ()
+        renewal = "UPDATE galera_lease.lease SET counter = counter + 1, mark = nonce"
+        assert session(renewal) == ()  # the first is smaller: its old row has no mark
         before = server_counters(lab)[1]
-        assert session(*["UPDATE galera_lease.lease SET counter = counter + 1, mark = nonce"] * 100) == ()
+        assert session(*[renewal] * 100) == ()
         yield RENEWAL, (server_counters(lab)[1] - before) / 100
 
     compare(lab, tmp_path, measure)
