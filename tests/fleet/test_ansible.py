@@ -208,6 +208,8 @@ def test_role_upgrades_a_release_with_one_handover(ansible, hosts, released_pack
     assert starts(hosts) == ["h2", leader.name] and f"{ADDRESS}100/24" in leader.run("ip address").stdout
     versions = "mariadb -Ne 'SELECT DISTINCT sidecar FROM galera_lease.member'"
     assert leader.run(versions).stdout.split() == leader.run("galera-lease version").stdout.split()[1:]
+    assert "the account is not confined" in leader.run("galera-lease check").stdout
+    leader.run("galera-lease init --confine cmon")  # the role cannot know all leases of the account
     report = leader.run("galera-lease check").stdout
     assert "\nWARN" not in report, report
     assert ansible.play() == []
