@@ -1,5 +1,6 @@
 /* The state of the units: from systemd if it answers, else from the records. */
 #include <string.h>
+#include <unistd.h>
 
 #include "controller/controller.h"
 #include "controller/hook/hook.h"
