@@ -50,9 +50,9 @@ def test_enable_needs_only_the_sidecars_account(unconfigured_hosts, endpoints):
         assert_refused(first, ENABLE, 4, ADVICE, "--user galera_lease")
         assert_refused(first, enable.replace("--lease cmon", "--lease other"), 1, "has no lease other")
         assert_refused(first, enable + " --change-password", 2, "need an administrator")
-        sql(first, "UPDATE galera_lease.schema_code SET revision = revision - 2")
+        sql(first, "UPDATE galera_lease.schema_code SET revision = revision - 20")  # before the last release
         assert_refused(first, enable, 1, "too old for this program", ADVICE)
-        sql(first, "UPDATE galera_lease.schema_code SET revision = revision + 2")
+        sql(first, "UPDATE galera_lease.schema_code SET revision = revision + 20")
         first.run("install -D -m 600 /etc/hostname /etc/galera-lease/password")
         assert_refused(first, enable, 1, "has another password")
         first.run("rm /etc/galera-lease/password")
