@@ -37,7 +37,7 @@ def test_bare_verbs_cover_all_leases(three, tmp_path):
     assert [cells[:4] for cells in three.rows().values()] == [["OK", n, "m1", "2"] for n in names(three)]
     assert run_on_terminal(*host.inside, BINARY, "list") == (0, host.cli("list").stdout)
     assert host.cli("list", "--long").stdout.count("Acting as leader.") == 3
-    a.members[0].cli("hold", "--for", "1m", "--reason", "x")
+    a.members[0].cli("hold", "--for", "10m", "--reason", "x")
     b.members[0].cli("switchover", "--to", "m3")
     host.node.query(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
@@ -47,7 +47,9 @@ def test_bare_verbs_cover_all_leases(three, tmp_path):
 
     def stable(one):
         members = [(m["name"], m["state"]) for m in one["members"]]
-        return [one[key] for key in ("lease", "holder", "epoch", "hold", "alarms")] + [members]
+        # Each renewal writes the end of a hold anew, as the node's time plus what is left: it moves a little.
+        hold = one["hold"] and one["hold"]["reason"]
+        return [one[key] for key in ("lease", "holder", "epoch", "alarms")] + [hold, members]
 
     three.wait_standbys({b.lease: 2})
     together = host.json("list")
