@@ -241,10 +241,9 @@ def test_init_removes_what_the_init_of_0_7_0_has_added_again(site):
     assert_is_migrated(site)
 
 
-@pytest.mark.slice
-@pytest.mark.parametrize("name", ["r23", "r23-triggers", "r1"])
-def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
-    """Each round loses the connection at another writing statement. Claims must fence meanwhile."""
+def interrupt_init(site, name, tmp_path, statements):
+    """Each round loses the connection at another one of the statements. Claims must fence meanwhile.
+    Returns the number of rounds."""
     log = tmp_path / "statements"
     prefix = ["env", f"LD_PRELOAD={BUILD}/tests/lib/libfailing_reads.so", f"READS_LOG={log}"]
 
@@ -267,8 +266,8 @@ def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
     code, sent = run_init_on_stored()
     site.let_root_serve()  # as site.init() does
     expected, turns = state_of(site), collections.Counter()
-    steps = [s for s in sent if WRITES.match(s.text) and "schema_lock (id)" not in s.text]
-    assert code == 0 and len(steps) > 40
+    steps = [s for s in sent if statements.match(s.text) and "schema_lock (id)" not in s.text]
+    assert code == 0
     for step in steps:
         turns[step.key] += 1
         code, sent = run_init_on_stored(f"FAILING_STATEMENT={step.key} {turns[step.key]} {LOST}")
@@ -277,6 +276,20 @@ def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
         site.root("UPDATE galera_lease.schema_lock SET nonce = ''")  # it would time out
         site.init()
         assert state_of(site) == expected, step
+    return len(steps)
+
+
+@pytest.mark.slice
+@pytest.mark.parametrize("name", ["r23", "r23-triggers", "r1"])
+def test_init_can_be_repeated_wherever_it_ends(site, name, tmp_path):
+    assert interrupt_init(site, name, tmp_path, WRITES) > 40
+
+
+@pytest.mark.slice
+def test_claims_fence_while_the_triggers_go(site, tmp_path):
+    """The few rounds of the last test that a mutant needs. All of them take longer than a mutant may."""
+    statements = re.compile(r"DROP TRIGGER|(ALTER TABLE|UPDATE) galera_lease.lease\b")
+    assert interrupt_init(site, "r23-triggers", tmp_path, statements) > 3
 
 
 # ---- dumps
